@@ -191,7 +191,8 @@ bool es_time_find_local_offset(struct es_time_scan *s, int64_t shown) {
 
         if (!localtime_r(&(time_t){shown + days * DAY_SECONDS}, &near))
             continue;
-        if (is_unknown_zone(&near))
+        s->lacks_local_zone = is_unknown_zone(&near);
+        if (s->lacks_local_zone)
             return refuse(s,
                           "cannot be read: TZ names no known zone; check its spelling, and that tzdata is installed");
         if (!localtime_r(&(time_t){shown - near.tm_gmtoff}, &then) || then.tm_gmtoff != near.tm_gmtoff ||

@@ -32,6 +32,7 @@ struct es_time_scan {
     int64_t offset;               /* seconds ahead of UTC */
     struct esdb_text zone;        /* an abbreviation, such as CET */
     bool is_zone_declared;        /* a format says that this word is a zone, and not the beginning of a message */
+    bool lacks_local_zone;        /* the time could not be read, because TZ names no known zone */
 };
 
 /* ---- characters and words ---- */

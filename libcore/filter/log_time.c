@@ -26,6 +26,7 @@
 
 enum doubt {
     FOREIGN_ZONE,
+    UNKNOWN_ZONE,
     DOUBTFUL_PM,
     UNREAD_PM,
     FLAWED_FORMAT,
@@ -369,6 +370,9 @@ void es_log_time_warn(struct es_log_time *t) {
         es_warn_once(ES_WARN_TIME_ZONE,
                      "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
                      t->offsets.foreign_zone);
+    if (t->offsets.lacks_local_zone && is_new(t, UNKNOWN_ZONE))
+        es_warn_once(ES_WARN_TIME_ZONE, "--log-time: local times cannot be read, because TZ names no known zone; "
+                                        "check its spelling, and that tzdata is installed");
     if (doubts_pm(t) && is_new(t, DOUBTFUL_PM))
         es_warn_once(
             ES_WARN_GUESSED_TIME,

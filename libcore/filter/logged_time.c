@@ -118,8 +118,10 @@ static bool recall_local_offset(struct es_time_scan *s, int64_t shown, struct es
         s->offset = (int32_t)(uint32_t)known;
         return true;
     }
-    if (!es_time_find_local_offset(s, shown))
+    if (!es_time_find_local_offset(s, shown)) {
+        offsets->lacks_local_zone = s->lacks_local_zone;
         return false;
+    }
     *slot = minute << 32 | (uint32_t)s->offset;
     return true;
 }

@@ -11,6 +11,7 @@ struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
     _Atomic bool has_date_alone;             /* one without a time of day was read */
+    _Atomic bool lacks_local_zone;           /* one could not be read, because TZ names no known zone */
 };
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */

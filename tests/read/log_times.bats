@@ -381,6 +381,13 @@ dates_in_messages() {
     finds 1 json --parse '<_>"time":"<time>"<_>' --log-time .data.time --since 2024-03-05 --strict
 }
 
+@test "a TZ that names no zone is given as the reason for missing times" {
+    lines app '2024-03-05T10:05:00Z has a zone' '2024-03-05 10:05:00 has none'
+    TZ=Europe/Berln finds 0 app --log-time .data
+    assert_regex "$(<messages)" 'TZ names no known zone.*time-zone'
+    TZ=Europe/Berln finds 0 app --log-time .data --to 0 --strict
+}
+
 @test "traces, addresses and a rare time of day in a message inherit in silence" {
     lines app '2024-03-05 10:05:00 failed' 'Caused by: late at 09:00:00' '\tat 09:00:00 caf\351' '  wait("09:00:00")' \
         'from 00:11:22:33:44:55' 'main.c:10:20: here'
