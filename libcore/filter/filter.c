@@ -327,6 +327,8 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
         return verdict;
     uint64_t logged_us;
     enum es_logged found = read_time(f, e, &logged_us);
+    if (may_inherit)
+        es_log_time_watch(f->log_time, &room->recent_times, e, found, logged_us);
     if (found == ES_LOGGED_NUMBER && may_inherit)
         f->heir->doubt(f->heir, e);
     if (found == ES_LOGGED_NONE && may_inherit)

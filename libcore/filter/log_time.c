@@ -24,6 +24,9 @@
 #define TIMES_PER_UNREAD_CLOCK 10u
 #define TIMES_COUNTED 1000u
 
+#define JUMP_US UINT64_C(86400000000) /* a day, which is more than a wrong time zone explains */
+#define TIMES_IN_TRACE_MAX 4u         /* a trace may repeat a date for each cause; more lines are a log of their own */
+
 enum doubt {
     FOREIGN_ZONE,
     UNKNOWN_ZONE,
@@ -33,6 +36,7 @@ enum doubt {
     UNMATCHED_FORMAT,
     UNREAD_CLOCKS,
     NUMBER_AND_DATE,
+    DATE_IN_TRACE,
     DOUBTS
 };
 
@@ -55,6 +59,8 @@ struct es_log_time {
     _Atomic bool has_new_half_day; /* one of these was set since the last look at them */
     _Atomic bool format_has_matched, format_has_missed, format_has_left_pm;
     _Atomic bool has_number_alone, has_number_and_date; /* of lines whose first field may be a Unix time */
+    _Atomic uint64_t date_in_trace;                     /* the position of such a line, plus 1; 0: none */
+    _Atomic bool has_mixed_logs;
     _Atomic unsigned times_read;
     struct es_event_count unread_clocks;
     bool has_warned[DOUBTS];
@@ -341,6 +347,56 @@ void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *
         }
 }
 
+static bool is_jump(uint64_t from_us, uint64_t to_us) {
+    return (from_us < to_us ? to_us - from_us : from_us - to_us) > JUMP_US;
+}
+
+/* Returns the text of a line in which a time was found, but not in a field. */
+static struct esdb_text text_of_line(const struct es_log_time *t, const struct esdb_event *e, char room[BEGINNING]) {
+    const struct source *s = t->sources;
+    while (!s->is_line)
+        s++;
+    return text_at(&s->path, e, room);
+}
+
+/* The sign of a date inside a trace is that the time jumps away among lines without one, and soon back to a line whose time
+ * stands further to the left. A log that is merely out of order has its time in the same word of each line, and one
+ * that mixes several logs also makes such jumps outside of traces. */
+static void note_jump(struct es_log_time *t, struct es_recent_times *r, const struct esdb_event *e, uint64_t epoch_us) {
+    char room[BEGINNING];
+    const struct esdb_text line = text_of_line(t, e, room);
+    const unsigned words = es_words_before_clock(line);
+    if (r->times_since_jump <= TIMES_IN_TRACE_MAX && words < r->jump_words && !is_jump(r->before_jump_us, epoch_us)) {
+        if (!r->is_jump_in_trace)
+            note(&t->has_mixed_logs);
+        else if (t->date_in_trace == 0)
+            t->date_in_trace = r->jump_position + 1;
+    }
+    r->before_jump_us = r->last_us;
+    r->jump_position = e->position;
+    r->jump_words = words;
+    r->times_since_jump = 0;
+    r->is_jump_in_trace = r->is_after_untimed || es_may_be_trace(line);
+}
+
+void es_log_time_watch(struct es_log_time *t, struct es_recent_times *recent, const struct esdb_event *e,
+                       enum es_logged found, uint64_t epoch_us) {
+    if (t->is_format_only || found == ES_LOGGED_IN_FIELD || found == ES_LOGGED_UNREADABLE)
+        return;
+    const uint64_t stream = fmt_checksum(e->stream_id.at, e->stream_id.len);
+    if (stream != recent->stream)
+        *recent = (struct es_recent_times){.stream = stream};
+    if (found == ES_LOGGED_NONE) {
+        recent->is_after_untimed = recent->is_jump_in_trace = true;
+        return;
+    }
+    if (recent->last_us > 0 && is_jump(recent->last_us, epoch_us))
+        note_jump(t, recent, e, epoch_us);
+    recent->last_us = epoch_us;
+    recent->times_since_jump++;
+    recent->is_after_untimed = false;
+}
+
 static bool has_many_unread_clocks(const struct es_log_time *t) {
     uint64_t weight = t->unread_clocks.count * TIMES_PER_UNREAD_CLOCK;
     return weight > 0 && (weight >= t->times_read || weight >= TIMES_COUNTED);
@@ -395,6 +451,12 @@ void es_log_time_warn(struct es_log_time *t) {
                      t->is_format_only ? "check that --log-time-format describes them"
                                        : "describe it with --log-time-format or cut it out with --parse; "
                                          "if it is not their own, give the log's format and --log-time-only");
+    if (t->date_in_trace > 0 && !t->has_mixed_logs && is_new(t, DATE_IN_TRACE))
+        es_warn_once(ES_WARN_GUESSED_TIME,
+                     "--log-time: a date inside the line at position %" PRIu64 " was read as its time, although it is "
+                     "far from the times around it; if it is part of a message, give the log's format with "
+                     "--log-time-format, and add --log-time-only",
+                     t->date_in_trace - 1);
     if (t->has_number_alone && t->has_number_and_date && is_new(t, NUMBER_AND_DATE))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "

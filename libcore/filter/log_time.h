@@ -38,6 +38,21 @@ size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 /* Reads the time at the first path that has one. Several threads may call this at once. */
 enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *e, uint64_t *epoch_us);
 
+/* What one thread remembers of the lines that it has judged last. A *jump* is a step of more than a day between two times.
+ * {0} at first. */
+struct es_recent_times {
+    uint64_t stream;                  /* its hash */
+    uint64_t last_us, before_jump_us; /* 0: none */
+    uint64_t jump_position;           /* of the line that made the last jump */
+    unsigned jump_words;              /* before the clock of that line */
+    unsigned times_since_jump;
+    bool is_after_untimed, is_jump_in_trace;
+};
+
+/* Takes note of what es_log_time_read() has found in the next line, in order to warn of a date inside a trace. */
+void es_log_time_watch(struct es_log_time *t, struct es_recent_times *recent, const struct esdb_event *e,
+                       enum es_logged found, uint64_t epoch_us);
+
 /* Takes note of a line that has inherited its time. Only for the thread that warns. */
 void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e);
 

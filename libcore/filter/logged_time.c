@@ -315,7 +315,8 @@ static bool is_part_of_clock(struct esdb_text text, ptrdiff_t i) {
            fmt_is_digit(byte_at(text, i + 2)) && !fmt_is_digit(byte_at(text, i + 3));
 }
 
-bool es_shows_clock(struct esdb_text text) {
+/* Returns its first colon, or NULL. */
+static const char *find_clock(struct esdb_text text) {
     for (const char *at = text.at; (at = memchr(at, ':', text.len - (size_t)(at - text.at))); at++) {
         ptrdiff_t i = at - text.at;
 
@@ -325,9 +326,22 @@ bool es_shows_clock(struct esdb_text text) {
                                  (byte_at(text, i - 3) == ':' && byte_at(text, i - 6) == ':');
 
         if (!is_in_mac_address)
-            return true;
+            return at;
     }
-    return false;
+    return NULL;
+}
+
+bool es_shows_clock(struct esdb_text text) {
+    return find_clock(text) != NULL;
+}
+
+unsigned es_words_before_clock(struct esdb_text text) {
+    const char *clock = find_clock(text);
+    unsigned words = 0;
+
+    for (const char *at = text.at; clock && at < clock; at++)
+        words += at[0] != ' ' && at[1] == ' ';
+    return words;
 }
 
 bool es_may_be_trace(struct esdb_text line) {

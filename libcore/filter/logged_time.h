@@ -44,9 +44,10 @@ enum es_logged es_formatted_time(struct esdb_text line, const struct es_time_for
 /* Reads a Unix time that begins the line, and that a tab, a colon or a comma ends. */
 bool es_unix_time_in_first_field(struct esdb_text line, uint64_t *epoch_us);
 
-/* These two only decide about warnings: whether a text has something like 9:30:15, and whether a line is indented or begins
- * with the name of an exception. */
+/* These only decide about warnings: whether a text has something like 9:30:15, how many words precede it (0 if it has none), and
+ * whether a line is indented or begins with the name of an exception. */
 bool es_shows_clock(struct esdb_text text);
+unsigned es_words_before_clock(struct esdb_text text);
 bool es_may_be_trace(struct esdb_text line);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/log_time.h"
 #include "libcore/filter/native/json_value.h"
 
 struct es_parser;
@@ -17,6 +18,7 @@ struct es_parsed {
     struct es_buffer data;
     struct es_buffer quoted, line; /* the line as a JSON string, if it is binary, and without escapes */
     bool is_unmatched;
+    struct es_recent_times recent_times; /* for --log-time, with or without --parse */
 };
 
 /* ESDB_EUSAGE: the text is neither a pattern nor the name of a form. */

@@ -388,6 +388,41 @@ dates_in_messages() {
     TZ=Europe/Berln finds 0 app --log-time .data --to 0 --strict
 }
 
+@test "a distant date inside a trace causes a warning, and its advice works" {
+    local before='2024-03-05 10:05:00 failed' after='2024-03-05 10:06:00 done' date='key (2020-01-01 10:00:00) exists' stream
+    lines python "$before" Traceback "DETAIL: $date" "$after"
+    lines java "$before" "  Detail: $date" '\tat a.b' "  Detail: $date" '\tat caf\351' "$after"
+    lines indented "$before" "  $date" "$after"
+    for stream in python:2 java:5 indented:11; do
+        run -9 esdb-read "${stream%:*}" "${window[@]}" --count --strict
+        assert_output --regexp "position ${stream#*:} .*--log-time-only.*guessed-time"
+    done
+    run -9 esdb-read java "${window[@]}" --reverse --strict
+    run -9 esdb-read java "${window[@]}" --log-time-format '%F %T' --strict
+    finds '0 1 2 3 4 5' java "${window[@]}" --log-time-format '%F %T' --log-time-only --strict
+    esdb-scavenge -q --archive --no-require-snapshot --before-version 6 java
+    run -9 esdb-read java --with-archive "${window[@]}" --count --strict
+    assert_output --partial guessed-time
+}
+
+@test "logs that are out of order or mixed cause no warning of a distant date" {
+    local app='2024-03-05 10:05:00 failed' old='10.0.0.1 - - [01/Jan/2020:10:00:00 +0000] "GET /"'
+    local new='192.168.100.200 - - [05/Mar/2024:10:00:00 +0000] "GET /"'
+    lines unordered "$app" '\tat a.b' '2020-01-01 10:00:00 late' '\tat a.b' "$app"
+    lines clients "$old" junk "$new" junk "$old" junk "$new"
+    lines syslog 'Mar 15 10:00:00 a' junk 'Mar  5 10:00:00 b' junk 'Mar 15 10:00:00 c' junk 'Mar  5 10:00:00 d'
+    lines alternating "$app" "$old" '\tat a.b' "$old" "$app" "$old" "$app"
+    lines simultaneous "$app" '\tat a.b' "$new" "$app"
+    lines batches "$app" '\tat a.b' "$old" "$old" "$old" "$old" "$old" "$app"
+    lines first "$app" '\tat a.b'
+    lines second "$old"
+    lines first "$app"
+    for stream in unordered clients syslog alternating simultaneous batches 'first second'; do
+        # shellcheck disable=SC2086 # words
+        run -0 esdb-read $stream --log-time .data --since 2000-01-01 --strict
+    done
+}
+
 @test "traces, addresses and a rare time of day in a message inherit in silence" {
     lines app '2024-03-05 10:05:00 failed' 'Caused by: late at 09:00:00' '\tat 09:00:00 caf\351' '  wait("09:00:00")' \
         'from 00:11:22:33:44:55' 'main.c:10:20: here'
