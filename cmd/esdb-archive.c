@@ -4,7 +4,7 @@
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
-#include "libcore/archive/archive_expiry.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/options/argument_options.h"
 
 #define USUAL_WAIT_MS 5000
@@ -225,8 +225,8 @@ int main(int argc, char **argv) {
         esdb_set_lock_timeout(db, USUAL_WAIT_MS);
     if (status == 0) {
         struct esdb_error err = {0};
-        if (r.action == DELETE && !r.archive)
-            status = cmd_report(es_expiry_check_inherited(a, &err), &err);
+        if (r.dry_run && !r.archive) /* it has opened the location only for reading */
+            status = cmd_report(es_archive_check_inherited(db, esdb_archive_where(a), &err), &err);
         if (status == 0)
             status = r.before ? cmd_archive_delete_old(db, a, &r)
                               : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);

@@ -14,6 +14,7 @@
 #include "cmd/select/query_options.h"
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
@@ -314,6 +315,13 @@ static void ignore_missing_default(struct cmd_scavenge_request *q) {
         q->where = NULL;
 }
 
+/* The configuration serves all stores of a machine, so it does not say that a restored one may change its original's archives.
+ * Streams without a policy are then archived in the store. */
+static void ignore_inherited_default(esdb *db, struct cmd_scavenge_request *q) {
+    if (q->where && !cmd_was_given("archive") && es_archive_check_inherited(db, q->where, NULL) == ESDB_ECONFLICT)
+        q->where = NULL;
+}
+
 /* Returns an exit status. */
 static int upgrade(esdb *db) {
     struct esdb_error err = {0};
@@ -346,6 +354,7 @@ int main(int argc, char **argv) {
     if (status == 0) {
         take_time_from_leader(db, &q);
         archive_if_in_doubt(db, &q);
+        ignore_inherited_default(db, &q);
         if (q.erases && q.dry_run)
             ignore_missing_default(&q);
         status = check_arguments(db, &q);

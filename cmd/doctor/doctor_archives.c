@@ -1,5 +1,6 @@
 /* doctor_archives.c: whether all archived events are still there. */
 #include "cmd/doctor/doctor.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/files/known_place.h"
 
 #define KEYS_MAX 20u /* in one command; the next run names the next ones */
@@ -90,15 +91,19 @@ static void report_unreadable(struct doctor *d, const struct es_archive_audit *a
 static void report_rivals(struct doctor *d, const char *where) {
     struct esdb_error err = {0};
     esdb_archive *a;
-    if ((!d->deep && where && fmt_begins(where, "exec:")) || esdb_archive_open(d->db, where, ESDB_READ, &a, NULL) != 0)
+    const bool is_command = where && fmt_begins(where, "exec:");
+    if ((!d->deep && is_command) || esdb_archive_open(d->db, where, ESDB_READ, &a, NULL) != 0)
         return;
-    const int rc = es_archive_check_rivals(a, &err);
+    const int rc = es_archive_check_rivals(a, d->deep && !is_command, &err);
     struct doctor_finding f = {DOCTOR_WARNING, err.text,
                                .advice = "Give each store a directory of its own for its archives."};
     if (rc == ESDB_EHISTORY)
         f.advice = cmd_doctor_text("It may have events that the store has lost. Move the file out of %s, and keep it.",
                                    where ? "that location" : "the store");
-    if (rc == ESDB_ECONFLICT || (rc == ESDB_EHISTORY && d->figures.is_up_to_date))
+    if (rc == ESDB_EINCOMPLETE)
+        f.advice = "The file is still needed, because no other archive has its earlier events. Readers get those, and "
+                   "omit only the events that the store never had.";
+    if (rc == ESDB_ECONFLICT || ((rc == ESDB_EHISTORY || rc == ESDB_EINCOMPLETE) && d->figures.is_up_to_date))
         cmd_doctor_report(d, f);
     esdb_archive_close(a);
 }
@@ -106,9 +111,14 @@ static void report_rivals(struct doctor *d, const char *where) {
 static void report_place(struct doctor *d, const struct es_audit_place *p, bool is_own) {
     struct doctor_finding f = {.state = DOCTOR_NOTE};
     struct esdb_error err = {0};
+    struct esdb_error refusal = {0};
+    const bool is_inherited = es_archive_check_inherited(d->db, p->where, &refusal) == ESDB_ECONFLICT;
+    if (is_inherited)
+        cmd_doctor_report(d, (struct doctor_finding){DOCTOR_WARNING, .text = refusal.text});
     switch (p->state) {
     case ES_PLACE_CHECKED:
-        report_rivals(d, is_own ? NULL : p->where);
+        if (!is_inherited) /* the original's newer archives belong there */
+            report_rivals(d, is_own ? NULL : p->where);
         return;
     case ES_PLACE_NOT_CHECKED:
         f.text = cmd_doctor_text("those in %s were not checked", p->where);

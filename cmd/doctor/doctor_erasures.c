@@ -1,5 +1,6 @@
 /* doctor_erasures.c: whether erased events are gone from all places. */
 #include "cmd/doctor/doctor.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/retention/unfinished_erasures.h"
 
 struct search {
@@ -7,6 +8,8 @@ struct search {
     const char *named_place; /* one that the caller names and erasures have yet to reach, or NULL */
     size_t unread;           /* archives */
     size_t outdated;         /* archives with erased events, in the place that is being searched */
+    const char *left_over;   /* the key of one there that no scavenge deletes, or NULL */
+    unsigned kinds;
     bool has_reported_store; /* one scavenge finishes everything in the log and in the store's own archives */
 };
 
@@ -29,10 +32,55 @@ static const char *scavenge_command(const struct doctor *d, const char *place) {
     return place ? cmd_doctor_text("%s --archive=%s", command, cmd_doctor_word(place)) : command;
 }
 
+static void count_archive(void *context, enum es_unfinished_kind kind, const char *key) {
+    struct search *s = context;
+    s->unread += kind == ES_UNFINISHED_UNREAD;
+    s->outdated += kind == ES_UNFINISHED_ARCHIVE;
+    if (kind == ES_UNFINISHED_OTHER_HISTORY && !s->left_over)
+        s->left_over = cmd_doctor_text("%s", key);
+}
+
+/* The check of the archives reports a place that cannot be opened. Only --deep downloads anything. */
+static void count_archives(struct search *s, const char *where) {
+    struct esdb_error err = {0};
+    esdb_archive *a;
+    s->outdated = 0;
+    s->left_over = NULL;
+    if ((!s->d->deep && fmt_begins(where, "exec:")) || esdb_archive_open(s->d->db, where, ESDB_READ, &a, NULL) != 0)
+        return;
+    const int rc = es_unfinished_erasures_in(a, s->kinds, count_archive, s, &err);
+    esdb_archive_close(a);
+    if (rc != 0)
+        cmd_doctor_failed(s->d, rc, &err);
+}
+
+static struct doctor_finding left_over_finding(const char *where, const char *key) {
+    return (struct doctor_finding){
+        DOCTOR_WARNING,
+        cmd_doctor_text("%s/%s has events of a permanently deleted stream, but belongs to another history", where, key),
+        .advice = "No scavenge deletes it. Delete the file yourself, or move it elsewhere if another copy of the store "
+                  "needs it. Then run the scavenge again."};
+}
+
+/* Reports a finding about a place that count_archives() has searched. A scavenge is the remedy only if it may and can work there. */
+static void report_place(const struct search *s, const char *where, struct doctor_finding f) {
+    if (es_archive_check_inherited(s->d->db, where, NULL) == ESDB_ECONFLICT) {
+        f.advice = "First tell this store whether it replaces its original, as the check \"archives\" explains.";
+        f.command = NULL;
+    } else if (s->left_over) {
+        f = left_over_finding(where, s->left_over);
+    }
+    cmd_doctor_report(s->d, f);
+}
+
 static void report(void *context, enum es_unfinished_kind kind, const char *where) {
     struct search *s = context;
     if (kind == ES_UNFINISHED_UNREAD) {
         s->unread++;
+        return;
+    }
+    if (kind == ES_UNFINISHED_OTHER_HISTORY) {
+        cmd_doctor_report(s->d, left_over_finding(cmd_doctor_text("%s/archive", s->d->path), where));
         return;
     }
     const bool is_in_store = kind == ES_UNFINISHED_LOG || kind == ES_UNFINISHED_ARCHIVE;
@@ -57,52 +105,42 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
         f.text = cmd_doctor_text("erased events may still be in the archives in %s", where);
         f.command = scavenge_command(s->d, where);
     }
-    if (kind == ES_UNFINISHED_PLACE && !is_named(s->d, where)) {
+    if (kind == ES_UNFINISHED_PLACE && is_named(s->d, where)) {
+        count_archives(s, where);
+        report_place(s, where, f);
+        return;
+    }
+    if (kind == ES_UNFINISHED_PLACE) {
         f.advice = "If you know and trust this place, run esdb-doctor again and name it with --archive.";
         f.command = NULL;
     }
     cmd_doctor_report(s->d, f);
 }
 
-static void count_archive(void *context, enum es_unfinished_kind kind, const char *key) {
-    struct search *s = context;
-    (void)key;
-    s->unread += kind == ES_UNFINISHED_UNREAD;
-    s->outdated += kind == ES_UNFINISHED_ARCHIVE;
-}
-
-/* The check of the archives reports a place that cannot be opened. Only --deep downloads anything. */
-static void search_place(struct search *s, const char *where, unsigned kinds) {
+static void search_place(struct search *s, const char *where) {
     struct doctor_finding f = {DOCTOR_WARNING, .advice = "Erase them there again. This removes no other events:"};
-    struct esdb_error err = {0};
-    esdb_archive *a;
-    if ((!s->d->deep && fmt_begins(where, "exec:")) || esdb_archive_open(s->d->db, where, ESDB_READ, &a, NULL) != 0)
-        return;
-    s->outdated = 0;
-    const int rc = es_unfinished_erasures_in(a, kinds, count_archive, s, &err);
-    esdb_archive_close(a);
-    if (rc != 0)
-        cmd_doctor_failed(s->d, rc, &err);
-    if (s->outdated == 0)
+    count_archives(s, where);
+    if (s->outdated == 0 && !s->left_over)
         return;
     f.text = cmd_doctor_text("erased events are in %s in %s, as after an older copy was put back",
-                             cmd_doctor_count(s->outdated, "archive"), where);
+                             cmd_doctor_count(s->outdated + (s->left_over != NULL), "archive"), where);
     f.command = scavenge_command(s->d, where);
-    cmd_doctor_report(s->d, f);
+    report_place(s, where, f);
 }
 
 void cmd_doctor_erasures(struct doctor *d) {
     struct esdb_error err = {0};
-    struct search s = {.d = d};
-    const unsigned kinds = d->deep ? ES_UNFINISHED_ANY : ES_UNFINISHED_ANY | ES_UNFINISHED_UNREAD;
+    struct search s = {.d = d, .kinds = ES_UNFINISHED_ANY | ES_UNFINISHED_OTHER_HISTORY};
+    if (!d->deep)
+        s.kinds |= ES_UNFINISHED_UNREAD;
     int rc = es_unfinished_erasures(d->db, ES_UNFINISHED_PLACE, keep_named, &s, &err);
     if (rc == 0)
-        rc = es_unfinished_erasures(d->db, kinds, report, &s, &err);
+        rc = es_unfinished_erasures(d->db, s.kinds, report, &s, &err);
     if (rc != 0)
         cmd_doctor_failed(d, rc, &err);
     for (size_t i = 0; i < d->audit.place_count && d->findings == 0; i++) /* where the log calls them finished */
         if (d->audit.places[i])
-            search_place(&s, cmd_doctor_absolute(d->audit.places[i]), kinds);
+            search_place(&s, cmd_doctor_absolute(d->audit.places[i]));
     if (s.unread > 0)
         cmd_doctor_note(
             d, cmd_doctor_text("only --deep can rule out erased events in %s", cmd_doctor_count(s.unread, "archive")));

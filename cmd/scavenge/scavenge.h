@@ -53,8 +53,14 @@ int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool ar
 /* Reports a result of compacting, and names the locations that erasures have yet to reach. Returns an exit status. */
 int cmd_report_compaction(esdb *db, int rc, const struct esdb_error *err);
 
-/* Names a location of archives that was not examined, and counts it in the unsigned at `context`. Returns 0. */
-int cmd_show_unexamined(void *context, const char *where);
+struct cmd_unexamined {
+    esdb *db;
+    unsigned count;
+    bool needs_option; /* one of them is to be named with --archive */
+};
+
+/* Names a location of archives that was not examined, says what to do, and counts it. */
+void cmd_show_unexamined(struct cmd_unexamined *u, const char *where);
 
 /* ---- scavenge_size.c: each returns an exit status, which is 9 if the store stays over a size limit ---- */
 

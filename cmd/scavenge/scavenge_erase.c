@@ -4,38 +4,36 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/query_options.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
 
-struct unsearched {
-    esdb *db;
-    unsigned *named;
-};
-
 static int show_unless_by_policy(void *context, const char *where) {
-    const struct unsearched *u = context;
-    return es_archive_is_by_policy(u->db, where) ? 0 : cmd_show_unexamined(u->named, where);
+    struct cmd_unexamined *u = context;
+    if (!es_archive_is_by_policy(u->db, where) || es_archive_check_inherited(u->db, where, NULL) < 0)
+        cmd_show_unexamined(u, where);
+    return 0;
 }
 
 /* Reports where a search for events to erase has not looked: in other locations, and what `gap` says. Returns an exit status. */
 static int report_search(esdb *db, const struct cmd_scavenge_request *q, const struct esdb_error *gap) {
     struct esdb_error err = {0};
-    unsigned named = 0;
-    int rc = esdb_archive_places(db, q->where, show_unless_by_policy, &(struct unsearched){db, &named}, &err);
+    struct cmd_unexamined named = {.db = db};
+    int rc = esdb_archive_places(db, q->where, show_unless_by_policy, &named, &err);
     if (rc < 0)
         return cmd_report(rc, &err);
-    int status = named > 0 ? ES_EXIT_INCOMPLETE : 0;
-    if (gap->code != 0 && !(named > 0 && es_is_unnamed_place(gap)))
+    int status = named.count > 0 ? ES_EXIT_INCOMPLETE : 0;
+    if (gap->code != 0 && !(named.count > 0 && es_is_unnamed_place(gap)))
         status = cmd_report(gap->code, gap);
     if (q->dry_run) /* no erasure has begun */
         return status;
-    if (named > 0 && q->id_count > 0)
+    if (named.needs_option && q->id_count > 0)
         cmd_message("the erasure is unfinished until esdb-scavenge has been run with each such --archive");
-    else if (named > 0)
+    else if (named.needs_option)
         cmd_message("the erasure is unfinished until this command has been repeated with each such --archive");
-    else if (gap->code == ESDB_EINCOMPLETE)
+    else if (named.count > 0 || gap->code == ESDB_EINCOMPLETE)
         cmd_message("the erasure is unfinished; repeat this command afterwards");
     return status;
 }

@@ -9,6 +9,7 @@
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/link_option.h"
 #include "format/text/encoding.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
@@ -77,8 +78,14 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
     return 0;
 }
 
-int cmd_show_unexamined(void *context, const char *where) {
-    ++*(unsigned *)context;
+void cmd_show_unexamined(struct cmd_unexamined *u, const char *where) {
+    struct esdb_error refusal = {0};
+    u->count++;
+    if (es_archive_check_inherited(u->db, where, &refusal) == ESDB_ECONFLICT) {
+        cmd_message("not examined: archives in %s: %s", where, refusal.text);
+        return;
+    }
+    u->needs_option = true;
     char *now = where[0] == '/' ? es_resolve_path(where) : NULL;
     if (now && strcmp(now, where) != 0)
         cmd_message("not examined: archives in %s, which now leads to %s; record that move first: "
@@ -87,7 +94,10 @@ int cmd_show_unexamined(void *context, const char *where) {
     else
         cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
     free(now);
-    return 0;
+    if (es_archive_may_leave(u->db, where))
+        cmd_message("if the store from which this one was restored still uses them, leave them to it instead: "
+                    "esdb-archive delete -S %s --lost --archive=%s",
+                    ES_SHELL_WORD(esdb_path(u->db)), ES_SHELL_WORD(where));
 }
 
 static void show_outdated(void *context, enum es_unfinished_kind kind, const char *where) {
@@ -96,10 +106,10 @@ static void show_outdated(void *context, enum es_unfinished_kind kind, const cha
 }
 
 int cmd_report_compaction(esdb *db, int rc, const struct esdb_error *err) {
-    unsigned named = 0;
+    struct cmd_unexamined named = {.db = db};
     if (rc == ESDB_EINCOMPLETE)
         (void)es_unfinished_erasures(db, ES_UNFINISHED_PLACE, show_outdated, &named, NULL);
-    return named > 0 && es_is_unnamed_place(err) ? ES_EXIT_INCOMPLETE : cmd_report(rc, err);
+    return named.count > 0 && es_is_unnamed_place(err) ? ES_EXIT_INCOMPLETE : cmd_report(rc, err);
 }
 
 void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct cmd_compactions *c) {
@@ -197,20 +207,20 @@ static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p,
     return es_plan_preview_archives(db, p, err);
 }
 
-/* Examines the named location before compaction, so that it is not locked meanwhile. Returns an exit status. */
-static int forget_archived(esdb *db, const char *where) {
-    struct esdb_error err = {0};
+/* Examines the named location before compaction, so that it is not locked meanwhile. Returns an exit status, and leaves
+ * what it has reported in *err. */
+static int forget_archived(esdb *db, const char *where, struct esdb_error *err) {
     esdb_archive *a = NULL;
     uint64_t count;
     bool has_erased = false;
-    int rc = esdb_archive_open(db, where, ESDB_APPEND, &a, &err);
+    int rc = esdb_archive_open(db, where, ESDB_APPEND, &a, err);
     if (rc == 0) {
-        const int resumed = es_erasures_resume(db, &has_erased, &err);
-        const int forgotten = esdb_archive_forget(a, &count, &err);
+        const int resumed = es_erasures_resume(db, &has_erased, err);
+        const int forgotten = esdb_archive_forget(a, &count, err);
         rc = resumed < 0 ? resumed : forgotten;
     }
     esdb_archive_close(a);
-    return rc < 0 ? cmd_report(rc, &err) : 0;
+    return rc < 0 ? cmd_report(rc, err) : 0;
 }
 
 /* Returns 4 after the messages if a named stream does not exist. */
@@ -296,12 +306,15 @@ static int carry_out_with_estimate(esdb *db, const struct cmd_scavenge_request *
 static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
                    int (*size_step)(esdb *, const struct cmd_scavenge_request *, struct cmd_compactions *)) {
     struct cmd_compactions c = {0};
-    const int archived = q->where ? forget_archived(db, q->where) : 0;
+    struct esdb_error reported = {0};
+    const int archived = q->where ? forget_archived(db, q->where, &reported) : 0;
     cmd_compact(db, q, false, &c);
     if (size_step)
         status = graver(status, size_step(db, q, &c));
     show_compactions(db, q, &c);
-    if (c.rc < 0 && !(c.rc == ESDB_EINCOMPLETE && archived != 0))
+    /* Compaction examines the directory of a policy too, and then meets the same failure outside the store's files. */
+    const bool is_repeated = c.rc == reported.code && !c.err.file[0];
+    if (c.rc < 0 && !(archived != 0 && (c.rc == ESDB_EINCOMPLETE || is_repeated)))
         return cmd_report_compaction(db, c.rc, &c.err);
     return archived ? archived : status;
 }

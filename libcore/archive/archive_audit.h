@@ -109,8 +109,9 @@ int es_archive_give_up_place(esdb *db, const struct es_audit_request *request, c
                              struct esdb_error *err);
 
 /* ESDB_ECONFLICT: an archive of another store may keep a scavenge from archiving a stream there. ESDB_EHISTORY: one is
- * left over from a history that the store has lost. In archive_rivals.c. */
-int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err);
+ * left over from a history that the store has lost. ESDB_EINCOMPLETE: likewise, but the store needs some of its events. Without
+ * `opens_all`, only archives with suspicious keys are opened. In archive_rivals.c. */
+int es_archive_check_rivals(esdb_archive *a, bool opens_all, struct esdb_error *err);
 
 /* ---- archive_vanished.c ---- */
 

@@ -520,7 +520,9 @@ static int forget_one(esdb_archive *a, const char *key, bool *gone, struct esdb_
     int rc = es_archive_owner_of(a, key, &owner, err);
     *gone = rc == 0 && owner == ES_ARCHIVE_OWN;
     if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-        return es_fail(err, ESDB_EHISTORY, "%s/%s: not deleted, because it belongs to another history of the store",
+        return es_fail(err, ESDB_EHISTORY,
+                       "%s/%s: not deleted, because it belongs to another history of the store; delete the file "
+                       "yourself, or move it elsewhere if another copy of the store needs it",
                        a->where, key);
     return rc == 0 && *gone ? es_archive_remove(a, key, err) : rc;
 }

@@ -7,9 +7,7 @@
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
-#include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
@@ -29,33 +27,6 @@ static bool has_any_expired(const struct es_archive_notes *notes) {
         if (d->has_expired)
             return true;
     return false;
-}
-
-/* ---- an inherited directory ---- */
-
-static bool is_set_since_restore(esdb *db, const struct es_archive_policies *all, const char *directory) {
-    for (ES_EACH(es_archive_policy, p, all->in_force)) {
-        uint64_t incarnation;
-        if (p->directory && strcmp(p->directory, directory) == 0 &&
-            esdb_fork_of(db, p->position, &incarnation, NULL) == 0 && incarnation == db->settings.incarnation)
-            return true;
-    }
-    return false;
-}
-
-int es_expiry_check_inherited(const esdb_archive *a, struct esdb_error *err) {
-    struct es_archive_policies all;
-    if (!a->db->settings.restored || a->db->settings.replicated || es_archive_is_in_store(a))
-        return 0;
-    int rc = es_archive_policies_load(a->db, &all, err);
-    if (rc == 0 && es_archive_policy_at(&all, a->where) && !is_set_since_restore(a->db, &all, a->where))
-        rc = es_fail(
-            err, ESDB_ECONFLICT,
-            "nothing was deleted, because this store is a restored copy and shares its archives with the original; "
-            "if it has replaced the original, repeat esdb-stream set, or this command, with --archive=%s",
-            ES_SHELL_WORD(a->where));
-    es_archive_policies_release(&all);
-    return rc;
 }
 
 /* ---- planning ---- */

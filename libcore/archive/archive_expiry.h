@@ -27,10 +27,6 @@ struct es_expiry {
     struct es_coverage kept;
 };
 
-/* Checks a location that the user has not named, before archives are deleted there. ESDB_ECONFLICT: the store is no node, and all
- * policies with this directory date from before it was restored, so its original may still need the archives. */
-int es_expiry_check_inherited(const esdb_archive *a, struct esdb_error *err);
-
 /* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
 

@@ -6,6 +6,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_erasure_records.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
@@ -121,16 +122,6 @@ static int stop_at_first(void *context, const char *key, struct esdb_text stream
     return ESDB_END;
 }
 
-/* A restored copy that has got another directory leaves the former one to the original. */
-static bool is_inherited(esdb *db, const char *place) {
-    struct es_archive_notes notes;
-    (void)es_archive_notes_load(db, &notes, NULL);
-    const struct es_archive_place *p = es_archive_place_find(&notes, place);
-    const bool is_older = p && db->settings.restored && p->position < db->settings.restored_position;
-    es_archive_notes_release(&notes);
-    return is_older && !es_archive_is_by_policy(db, place);
-}
-
 /* No erasure would reach the archives that remain in a place that was given up. */
 static int check_lost(esdb *db, const char *place, struct esdb_error *err) {
     esdb_archive *a;
@@ -140,7 +131,7 @@ static int check_lost(esdb *db, const char *place, struct esdb_error *err) {
     esdb_archive_close(a);
     if (!has_archives)
         return 0;
-    if (!is_inherited(db, place))
+    if (!es_archive_may_leave(db, place))
         return es_fail(err, ESDB_ECONFLICT, "%s: is not lost, since it still has archives of this store", place);
     es_warn(ES_WARN_INCOMPLETE_ERASURE,
             "%s: its archives are left to the store from which this one was restored; erase events from them there",

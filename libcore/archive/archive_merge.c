@@ -326,7 +326,9 @@ static int look_back(struct es_archive_merge *m, struct es_archived_stream *s, u
 }
 
 static void note_other_history(struct es_archive_merge *m, const char *name) {
-    es_fail(&m->other_history, ESDB_EHISTORY, "%s: contains events of another history of the store, which were omitted",
+    es_fail(&m->other_history, ESDB_EHISTORY,
+            "%s: contains events of another history of the store, which were omitted; if no other copy of the store "
+            "uses it, move the file out of its location, unless esdb-doctor --deep says that it is still needed",
             name);
 }
 

@@ -65,6 +65,6 @@ int es_unsearched_reduce(struct es_unsearched *b, esdb *db, const struct es_arch
 int es_missed_any_expected(esdb *db, const struct es_missed *missed, struct esdb_error *err);
 
 /* Returns the ESDB_EINCOMPLETE of es_archives_check_examined() for a location. In archive_outdated.c. */
-int es_archive_fail_unexamined(const char *where, struct esdb_error *err);
+int es_archive_fail_unexamined(esdb *db, const char *where, struct esdb_error *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/shell_word.h"
@@ -34,9 +35,12 @@ int es_archives_erased_before(esdb *db, const struct es_archive_notes *notes, co
     return notes->places.len > 0 ? find_closings(db, tombstones, out, err) : 0;
 }
 
-int es_archive_fail_unexamined(const char *where, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    es_fail(&why, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
+int es_archive_fail_unexamined(esdb *db, const char *where, struct esdb_error *err) {
+    struct esdb_error why = {0}, refusal = {0};
+    if (es_archive_check_inherited(db, where, &refusal) == ESDB_ECONFLICT)
+        es_fail(&why, ESDB_EINCOMPLETE, "erased events may remain in archives: %s", refusal.text);
+    else
+        es_fail(&why, ESDB_EINCOMPLETE, "erased events may remain in archives in %s, which were not examined", where);
     memcpy(why.stream_id, FMT_ARCHIVES_STREAM, sizeof FMT_ARCHIVES_STREAM);
     return es_pass_on(err, why.code, &why);
 }
@@ -53,7 +57,7 @@ static int check_examined(esdb *db, const struct es_tombstones *tombstones, cons
         rc = es_archives_erased_before(db, &notes, tombstones, &erased, err);
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
         if ((!only || strcmp(only, p->where) == 0) && es_archive_place_is_outdated(p, erased))
-            rc = es_archive_fail_unexamined(p->where, err);
+            rc = es_archive_fail_unexamined(db, p->where, err);
     *unrecorded = erased > notes.outdated ? erased : 0;
     es_archive_notes_release(&notes);
     return rc;
@@ -118,7 +122,7 @@ int es_archives_check_reached(esdb *db, struct esdb_error *err) {
     int rc = es_archive_notes_load(db, &notes, err);
     for (size_t i = 0; rc == 0 && (p = es_archive_place_at(&notes, i)); i++)
         if (!is_open(db, p->where))
-            rc = es_archive_fail_unexamined(p->where, err);
+            rc = es_archive_fail_unexamined(db, p->where, err);
     es_archive_notes_release(&notes);
     return rc;
 }

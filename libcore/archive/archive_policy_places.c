@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/os/calls.h"
@@ -28,9 +29,12 @@ static bool is_owners(const esdb_archive *a) {
     return a->dir >= 0 && es_fstat(a->dir, &st) == 0 && st.st_uid == a->db->uid;
 }
 
+/* Every location that the user has not named is opened here. */
 static int open_checked(esdb *db, const char *directory, unsigned flags, esdb_archive **out, struct esdb_error *err) {
     esdb_archive *a = NULL;
     int rc = directory ? es_archive_check_directory(db, directory, err) : 0;
+    if (rc == 0 && directory && flags & ESDB_APPEND)
+        rc = es_archive_check_inherited(db, directory, err);
     if (rc == 0)
         rc = esdb_archive_open(db, directory, flags, &a, err);
     if (rc != 0)
@@ -69,6 +73,8 @@ int es_archive_open_directories(esdb *db, unsigned flags, esdb_archive **chain, 
         esdb_archive *a;
         if (!has_new_directory(&all, p) || es_archive_check_directory(db, p->directory, NULL) < 0)
             continue;
+        if (flags & ESDB_APPEND && es_archive_check_inherited(db, p->directory, NULL) == ESDB_ECONFLICT)
+            continue; /* an erasure reports it among the locations that it has not reached */
         const int rc = es_archive_open_directory(db, p->directory, flags, chain, &a, err);
         if (first == 0)
             first = rc;

@@ -5,6 +5,7 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_plan.h"
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
@@ -81,7 +82,51 @@ static bool is_left_over(esdb_archive *a, const struct es_archive_entry *e) {
     return verdict == OF_SAME_INCARNATION || (verdict == OF_OTHER_INCARNATION && es_archive_is_in_store(a));
 }
 
-int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err) {
+static bool overlaps(const struct es_archive_entry *a, const struct es_archive_entry *b) {
+    return fmt_text_equal(ES_ARCHIVE_STREAM(a), ES_ARCHIVE_STREAM(b)) && a->from <= b->to && b->from <= a->to;
+}
+
+/* Reads the versions of an archive of another history as a user would. */
+static bool fails_readers(esdb_archive *a, const struct es_archive_entry *entry) {
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(entry);
+    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ESDB_AS_SHOWN);
+    struct esdb_event e;
+    enum es_archive_owner owner;
+    esdb_archive_cursor *c = NULL;
+    if (es_archive_owner_of(a, entry->key, &owner, NULL) != 0 || owner != ES_ARCHIVE_OF_OTHER_HISTORY)
+        return false;
+    q.from_version = entry->from;
+    q.to_version = entry->to;
+    int rc = esdb_archive_cursor_open(a, &q, &c, NULL);
+    while (rc == 0)
+        rc = esdb_archive_cursor_next(c, &e, NULL);
+    esdb_archive_cursor_close(c);
+    return rc == ESDB_EHISTORY;
+}
+
+/* It may be the only copy of events from before the fork. */
+static int report_other_history(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
+    struct es_coverage others = {0};
+    struct es_archive_rules rules;
+    struct es_buffer in_store = {0};
+    int rc = es_archive_rules_load(a->db, &rules, err);
+    if (rc == 0)
+        rc = es_key_list_of_store(a->db, &in_store, err);
+    if (rc == 0)
+        rc = es_coverage_add(&others, a->db, es_buffer_text(&in_store), err);
+    if (rc == 0)
+        rc = es_coverage_add_others(&others, a, e->key, err);
+    if (rc == 0)
+        rc = es_fail(err, es_archive_is_needed(&others, &rules, e) ? ESDB_EINCOMPLETE : ESDB_EHISTORY,
+                     "%s/%s: has events of another history, so reading its versions ends with status 9", a->where,
+                     e->key);
+    es_buffer_release(&in_store);
+    es_coverage_release(&others);
+    es_archive_rules_release(&rules);
+    return rc;
+}
+
+int es_archive_check_rivals(esdb_archive *a, bool opens_all, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t count = 0;
     int rc = es_archive_entries(a, NULL, &list, &count, err);
@@ -92,6 +137,12 @@ int es_archive_check_rivals(esdb_archive *a, struct esdb_error *err) {
             rc = es_fail(err, ESDB_ECONFLICT,
                          "%s/%s: belongs to another store, and may have the name of this store's next archive",
                          a->where, list[i].key);
+    for (size_t i = 0; rc == 0 && i < count && !es_archive_is_in_store(a); i++) {
+        const struct es_archive_entry *e = &list[i];
+        const bool is_suspect = opens_all || (i > 0 && overlaps(e - 1, e)) || (i + 1 < count && overlaps(e, e + 1));
+        if (is_suspect && fails_readers(a, e))
+            rc = report_other_history(a, e, err);
+    }
     free(list);
     return rc;
 }

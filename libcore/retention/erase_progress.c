@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
@@ -274,10 +275,11 @@ int es_erasure_check(esdb *db, const struct es_erasure_records *records, const s
     const int is_unfinished = place ? 1 : es_missed_any_expected(db, &r->backlog.versions, err);
     if (is_unfinished != 1)
         return is_unfinished;
-    if (r->kind == ES_ERASURE_BY_SELECTION)
+    const bool is_inherited = place && es_archive_check_inherited(db, place, NULL) == ESDB_ECONFLICT;
+    if (r->kind == ES_ERASURE_BY_SELECTION && !is_inherited)
         return ask_for_repetition(r, place, err);
     if (place)
-        return es_archive_fail_unexamined(place, err);
+        return es_archive_fail_unexamined(db, place, err);
     return es_fail(err, ESDB_EINCOMPLETE,
                    "an erasure has not searched archives that were missing or damaged; %s, with --archive if they are "
                    "outside the store",

@@ -7,6 +7,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_plan.h"
 #include "libcore/base/each.h"
 #include "libcore/base/warning.h"
@@ -239,6 +240,7 @@ int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err) {
         if (!first)
             continue;
         if ((policy->directory && es_archive_check_directory(db, policy->directory, &why) < 0) ||
+            es_archive_check_inherited(db, es_plan_location_of(p, first->stream_id), &why) < 0 ||
             preview_location(db, es_plan_location_of(p, first->stream_id), &why) < 0)
             refuse(p, first->stream_id, &why, &refusal);
     }

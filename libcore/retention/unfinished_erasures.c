@@ -80,8 +80,10 @@ static int survey_archive(const struct survey *s, const struct es_archive_search
     int rc = es_archive_erasures(index->a, entry, &r.erasures, err);
     if (rc == 0 &&
         es_archive_load_own(index->a, entry->key, is_closed ? NULL : look_at_event, &r, &m, &owner, NULL) == 0 &&
-        owner != ES_ARCHIVE_OF_OTHER_STORE && r.has_erased)
-        s->fn(s->context, ES_UNFINISHED_ARCHIVE, entry->key);
+        owner != ES_ARCHIVE_OF_OTHER_STORE && r.has_erased) {
+        const bool stays = is_closed && owner != ES_ARCHIVE_OWN && s->kinds & ES_UNFINISHED_OTHER_HISTORY;
+        s->fn(s->context, stays ? ES_UNFINISHED_OTHER_HISTORY : ES_UNFINISHED_ARCHIVE, entry->key);
+    }
     es_archive_manifest_release(&m);
     es_buffer_release(&r.erasures);
     return rc;

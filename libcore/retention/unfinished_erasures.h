@@ -15,6 +15,8 @@ enum es_unfinished_kind {
     ES_UNFINISHED_ANY = 31,
     /* With this in the mask, only a few archives are read. The key of each further one that is in doubt has this kind. */
     ES_UNFINISHED_UNREAD = 32,
+    /* With this in the mask, an archive of another history that only the user can delete has this kind. */
+    ES_UNFINISHED_OTHER_HISTORY = 64,
 };
 
 /* Calls fn for each finding of the kinds in the mask. `where` is valid during the call. Returns 0 whatever it finds. Archives that
@@ -23,7 +25,7 @@ typedef void (*es_on_unfinished)(void *context, enum es_unfinished_kind kind, co
 int es_unfinished_erasures(esdb *db, unsigned kinds, es_on_unfinished fn, void *context, struct esdb_error *err);
 
 /* The same for the files in a place outside the store, which may have been put back from an older copy since the log recorded
- * that an erasure had reached them. Finds only ES_UNFINISHED_ARCHIVE and ES_UNFINISHED_UNREAD. */
+ * that an erasure had reached them. Finds only the kinds whose `where` is a key. */
 int es_unfinished_erasures_in(esdb_archive *a, unsigned kinds, es_on_unfinished fn, void *context,
                               struct esdb_error *err);
 

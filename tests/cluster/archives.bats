@@ -276,6 +276,42 @@ only_on_stopped_c() {
     holds shared '0 1 2 4 5 6 7 8'
 }
 
+@test "no node of a cluster that was made from a backup changes an inherited directory before that is confirmed" {
+    cluster_start a b
+    mkdir -p shared/archive
+    esdb-stream set -S a --archive=shared/archive s
+    archived a --json
+    esdb-backup -q -S a backup
+    cluster_stop
+    rm -r a b
+    esdb-backup -q restore backup a
+    start_node a --bootstrap
+    start_node b
+    wait_for 30 healthy b
+    wait_for 30 grep -q restored_position b/store.yaml
+    for node in a b; do run -3 esdb-archive -S $node delete --before 2200-01-01 s; done
+    run -9 esdb-scavenge -q -S b --erase e3
+    holds shared '0 1 2 3 4 5 6 7 8'
+    esdb-stream set -S a --archive=shared/archive s
+    esdb-scavenge -q -S b
+    holds shared '0 1 2 4 5 6 7 8'
+}
+
+@test "a cluster that was recovered from losing its majority keeps the directory of its policy" {
+    cluster_start a b
+    mkdir -p shared/archive
+    esdb-stream set -S a --archive=shared/archive s
+    archived a --json
+    cluster_stop
+    start_node a --recover --without b
+    wait_for 30 eval 'esdb-read -S a --all --system | grep ClusterRecovered'
+    esdb-scavenge -q -S a --erase e3
+    holds shared '0 1 2 4 5 6 7 8'
+    esdb-backup -q -S a backup
+    esdb-backup -q restore backup copy
+    run -3 esdb-archive -S copy delete "$key"
+}
+
 @test "archives expire on every node, also on one that was down" {
     cluster_start a b c
     archived a

@@ -229,7 +229,8 @@ def erase(world: World, ids: list[str]) -> None:
     """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
     store = world.store
     options = [word for name in ids for word in ('--erase', name)]
-    for place in [place for place in store.places if place not in store.places_by_policy().values()] or ['']:
+    reached = {store.outside} & set(store.places_by_policy().values())  # an inherited directory has to be named
+    for place in [place for place in store.places if place not in reached] or ['']:
         result = run_scavenge(world, *place_option(place), *options)
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
     if store.places:

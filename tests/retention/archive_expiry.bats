@@ -257,7 +257,7 @@ archive_by_policy() {
     esdb-backup restore -q copy restored
     run -3 esdb-archive -S restored delete a/0-1.archive
     run -3 esdb-archive -S restored delete --before @9000 a
-    option=${output##* }
+    option=$(grep -o -e '--archive=[^ ]*' <<<"$output")
     assert_equal "$(files)" 'a/0-1.archive a/2-3.archive'
     silent esdb-archive -S restored delete -q --before @2000 "$option" a
     assert_equal "$(files)" a/2-3.archive

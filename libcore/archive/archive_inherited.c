@@ -1,0 +1,120 @@
+/* archive_inherited.c: see archive_inherited.h. */
+#include "libcore/archive/archive_inherited.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "format/system_streams.h"
+#include "format/text/json_path.h"
+#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_policy.h"
+#include "libcore/base/each.h"
+#include "libcore/base/shell_word.h"
+#include "libcore/index/bookmark.h"
+#include "libcore/query/one_event.h"
+
+/* ---- which records precede a restore ----
+ *
+ * Each restore begins an incarnation, but so does a bootstrap, and the log need not show a restore just before a bootstrap. So in a
+ * store that was ever restored, every new incarnation counts as a restore, except that of a cluster which has lost its majority and
+ * was recovered: that one replaces its predecessor. */
+
+/* 0: the log cannot tell. */
+static uint64_t incarnation_at(esdb *db, uint64_t position) {
+    struct es_frame_at at;
+    return es_frame_at(db, position, &at, NULL) == 0 ? at.frame.incarnation : 0;
+}
+
+struct lineage {
+    esdb *db;
+    uint64_t position;    /* of the record */
+    uint64_t incarnation; /* the oldest one that is known to lead to the store's without a restore */
+    bool has_record;
+};
+
+static int follow_recovery(void *context, const struct esdb_event *e) {
+    struct lineage *l = context;
+    char superseded[17] = "";
+    struct esdb_text value;
+    if (!fmt_text_is(e->event_type, "ClusterRecovered") || incarnation_at(l->db, e->position) != l->incarnation ||
+        e->binary || !fmt_json_find(e->data, "supersedes", &value) || value.at[0] != '"')
+        return 0;
+    fmt_json_decode(value, superseded, sizeof superseded - 1);
+    const bool is_first_fork = incarnation_at(l->db, l->db->settings.restored_position) == l->incarnation;
+    l->incarnation = strtoull(superseded, NULL, 16);
+    l->has_record = is_first_fork || incarnation_at(l->db, l->position) == l->incarnation;
+    return l->has_record ? ESDB_END : 0;
+}
+
+/* True if in doubt. */
+static bool precedes_restore(esdb *db, uint64_t position) {
+    if (!db->settings.restored || incarnation_at(db, position) == db->settings.incarnation)
+        return false;
+    const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_CLUSTER_STREAM), ESDB_WITH_SYSTEM | ESDB_REVERSE);
+    struct lineage l = {db, position, db->settings.incarnation, false};
+    (void)es_each_event(db, &q, follow_recovery, &l, NULL);
+    return !l.has_record;
+}
+
+/* ---- locations ---- */
+
+static bool leads_to(const struct es_archive_policy *p, const char *place) {
+    char *now = p->directory ? es_archive_canonical(p->directory) : NULL;
+    const bool is_same = now ? strcmp(now, place) == 0 : p->directory != NULL; /* without memory, it may */
+    free(now);
+    return is_same;
+}
+
+/* Returns the first policy with that directory if all of them are inherited, or else NULL. */
+static const struct es_archive_policy *find_inherited(esdb *db, const struct es_archive_policies *all,
+                                                      const char *place) {
+    const struct es_archive_policy *first = NULL;
+    for (ES_EACH(es_archive_policy, p, all->in_force)) {
+        if (!leads_to(p, place))
+            continue;
+        if (!db->settings.backup && !precedes_restore(db, p->position))
+            return NULL;
+        if (!first)
+            first = p;
+    }
+    return first;
+}
+
+/* The commands name the store, because they would redirect the original's archives if they ran on that. */
+static int refuse(const esdb *db, const struct es_archive_policy *p, struct esdb_error *err) {
+    char pattern[FMT_NAME_ROOM];
+    if (db->settings.backup)
+        return es_fail(err, ESDB_ECONFLICT, "%s: is a backup, and does not change the archives in %s", db->path,
+                       p->directory);
+    snprintf(pattern, sizeof pattern, "%.*s", (int)p->pattern.len, p->pattern.at);
+    return es_fail(err, ESDB_ECONFLICT,
+                   "this store was restored, and does not change its original's archives; if it replaces the original, "
+                   "run esdb-stream set -S %s --archive=%s %s; in a rehearsal, run esdb-stream set -S %s --archive %s",
+                   ES_SHELL_WORD(db->path), ES_SHELL_WORD(p->directory), ES_SHELL_OPERAND(pattern),
+                   ES_SHELL_WORD(db->path), ES_SHELL_OPERAND(pattern));
+}
+
+int es_archive_check_inherited(esdb *db, const char *where, struct esdb_error *err) {
+    struct es_archive_policies all;
+    if (!db->settings.restored && !db->settings.backup)
+        return 0;
+    char *place = es_archive_canonical(where);
+    if (!place)
+        return es_fail(err, -ENOMEM, "%s", where);
+    const int rc = es_archive_policies_load(db, &all, err);
+    const struct es_archive_policy *p = rc == 0 ? find_inherited(db, &all, place) : NULL;
+    const int verdict = p ? refuse(db, p, err) : rc;
+    es_archive_policies_release(&all);
+    free(place);
+    return verdict;
+}
+
+bool es_archive_may_leave(esdb *db, const char *where) {
+    struct es_archive_notes notes;
+    (void)es_archive_notes_load(db, &notes, NULL);
+    const struct es_archive_place *p = es_archive_place_find(&notes, where);
+    const bool is_older = p && precedes_restore(db, p->position);
+    es_archive_notes_release(&notes);
+    return is_older && !es_archive_is_by_policy(db, where);
+}

@@ -1,0 +1,17 @@
+/* archive_inherited.h: keeps a copy of a store from changing the archives of its original. ARCHIVE.md section 7.
+ *
+ * A restored store has its original's records of locations, and cannot tell whether the original is still in use. A directory is
+ * *inherited* if policies name it, and none of them was set since the latest restore. */
+#ifndef ES_ARCHIVE_INHERITED_H
+#define ES_ARCHIVE_INHERITED_H
+
+#include "libcore/esdb.h"
+
+/* Checks a location that the user has not named, before it is changed. ESDB_ECONFLICT, with the remedies: it is inherited. */
+int es_archive_check_inherited(esdb *db, const char *where, struct esdb_error *err);
+
+/* Returns whether the store may leave a recorded location to its original: it was recorded before the latest restore, and no
+ * policy names it any more. */
+bool es_archive_may_leave(esdb *db, const char *where);
+
+#endif

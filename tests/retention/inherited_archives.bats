@@ -1,0 +1,168 @@
+#!/usr/bin/env bats
+# A restored store inherits the directory of an archive policy, which its original may still use.
+load ../lib/load
+load ../lib/advice
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K
+    mkdir cold
+    esdb-stream set --max-count 2 --archive=cold '*'
+    night 1
+    esdb-backup -q ./backup
+    esdb-backup -q restore backup copy
+    original=$(checksums)
+    export ESDB_STORE=copy
+}
+
+# add N: appends the events N.1 to N.5 to the stream a.
+add() {
+    seq 5 | sed "s/.*/{\"event_id\":\"$1.&\",\"event_type\":\"T\",\"data\":&}/" | esdb-append -q a
+}
+
+night() {
+    add "$1"
+    esdb-scavenge -q
+}
+
+checksums() {
+    find cold -type f -exec cksum {} + | sort
+}
+
+silently() {
+    run -0 "$@"
+    assert_output ''
+}
+
+# refused STATUS COMMAND...: it names both remedies, and does not advise a scavenge of the original's directory.
+refused() {
+    run "-$1" "${@:2}"
+    assert_output --regexp 'replaces the original.*esdb-stream set .*--archive=.*rehearsal.*esdb-stream set '
+    refute_output --regexp 'esdb-scavenge [^:]*--archive|\(--archive='
+    assert_equal "$(sort <<<"$output" | uniq -d)" ''
+    assert_equal "$(checksums)" "$original"
+}
+
+confirm() {
+    eval "$(advised 'esdb-stream set [^;]*--archive=[^;]*')"
+}
+
+@test "a restored store reads an inherited directory, but neither adds, erases nor deletes there" {
+    assert_equal "$(esdb-read a --with-archive --count)" 5
+    silently esdb-scavenge -q
+    refused 9 esdb-doctor -q
+    refused 3 esdb-archive delete a/0-2.archive
+    refused 3 esdb-archive delete --before 2200-01-01 a
+    refused 3 esdb-archive delete --before 2200-01-01 --dry-run a
+    add 2
+    refused 9 esdb-scavenge --dry-run
+    refused 9 esdb-scavenge -q --allow-kept
+    assert_equal "$(esdb-read a --with-archive --count)" 10
+    refused 9 esdb-scavenge -q --erase 1.2 --dry-run
+    refused 9 esdb-scavenge -q --erase 1.2
+    refused 9 esdb-scavenge -q --erase-selected --type T a
+    esdb-stream delete --hard --confirm a a
+    refused 9 esdb-scavenge -q
+    refused 9 esdb-doctor -q --deep
+}
+
+@test "a restored store that has replaced its original finishes an erasure once the advice is followed" {
+    refused 9 esdb-scavenge -q --erase 1.2
+    confirm
+    silently night 2
+    assert_equal "$(esdb-read a --with-archive -R --jq .event_id | xargs)" '1.1 1.3 1.4 1.5 2.1 2.2 2.3 2.4 2.5'
+    silently esdb-doctor -q --deep
+
+    esdb-backup -q ./second
+    esdb-backup -q restore second again
+    original=$(checksums)
+    refused 3 esdb-archive -S again delete a/3-7.archive
+}
+
+@test "a rehearsal that follows the advice leaves the original's archives alone" {
+    refused 9 night 2
+    eval "$(advised 'esdb-stream set [^;]*--archive [^;]*$')"
+    silently esdb-scavenge -q
+    run -9 esdb-scavenge -q --erase 2.1
+    eval "$(advised 'esdb-archive delete [^;]*--lost --archive=[^[:space:]]*')"
+    silently night 3
+    silently esdb-doctor -q
+    assert_equal "$(checksums)" "$original"
+}
+
+@test "naming the inherited directory allows one command to change it" {
+    silently esdb-scavenge -q --erase 1.2 --archive=cold
+    assert_equal "$(esdb-read -S store a --with-archive --count)" 4
+    original=$(checksums)
+    refused 9 night 2
+}
+
+@test "the configuration does not give a restored store the directory of a policy" {
+    printf 'defaults:\n  retention:\n    archive: %s\n' "$PWD/cold" >config.yaml
+    export ESDB_CONFIG=$PWD/config.yaml
+    refused 9 night 2
+    refused 9 esdb-scavenge -q --erase 1.2
+    confirm
+    silently esdb-scavenge -q
+}
+
+@test "a backup does not delete the archives of its store, but a store that was moved does" {
+    run -3 esdb-archive -S backup delete a/0-2.archive
+    assert_equal "$(checksums)" "$original"
+    mv store moved
+    silently esdb-archive -S moved delete a/0-2.archive
+}
+
+# The original archives once more before it is lost, so its last archive has events that the restored store never had.
+replace_original() {
+    ESDB_STORE=store night lost
+    rm -r store
+    esdb-stream set --archive=cold '*'
+    night 2
+    night 3
+}
+
+@test "the reader and the doctor say what to do about an archive of the lost history" {
+    esdb-stream set -S store --max-count 1 '*'
+    replace_original
+    run -9 esdb-read a --with-archive --count
+    assert_output --regexp 'cold/a/3-8.archive: .*move the file out of'
+    run -9 esdb-doctor -q
+    assert_output --regexp 'cold/a/3-8.archive: .*Move the file out of'
+    mv cold/a/3-8.archive .
+    run -0 esdb-read a --with-archive --count
+    assert_output 15
+    silently esdb-doctor -q --deep
+}
+
+@test "the doctor does not advise moving an archive of the lost history that is the only copy of earlier events" {
+    export ESDB_STORE=store
+    position=$(esdb-read a -r -n 1 --jq .position)
+    esdb-stream set --max-count 1 '*'
+    night lost
+    events 3000 filler | esdb-append -q --batch 100
+    esdb-scavenge -q
+    esdb-backup -q restore --to "pos:$position" store earlier || (($? == 9))
+    export ESDB_STORE=earlier
+    esdb-stream set --archive=cold '*'
+    night 2
+    run -9 esdb-read a --with-archive --count
+    run -9 esdb-doctor -q
+    assert_output --regexp 'cold/a/3-8.archive: .*is still needed'
+}
+
+@test "the scavenge and the doctor say how to finish a permanent deletion that an archive of the lost history holds up" {
+    esdb-stream set -S store --max-count 1 '*'
+    replace_original
+    esdb-stream delete --hard --confirm a a
+    for command in 'esdb-scavenge -q' 'esdb-scavenge -q --compact-only --archive=cold' 'esdb-doctor -q'; do
+        # shellcheck disable=SC2086 # words
+        run -9 $command
+        assert_output --regexp 'cold/a/3-8.archive.*[Dd]elete the file'
+        refute_output --partial --compact-only
+        assert_equal "$(grep -c 3-8.archive <<<"$output")" 1
+    done
+    rm cold/a/3-8.archive
+    silently esdb-scavenge -q
+    silently esdb-doctor -q --deep
+}
