@@ -5,6 +5,7 @@
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/base/timespec.h"
 #include "libcore/options/argument_options.h"
 
 #define USUAL_WAIT_MS 5000
@@ -111,6 +112,8 @@ static void check_delete_old(struct cmd_archive_request *r, char **streams, int 
     char stream[256];
     uint64_t from, to;
     (void)cmd_value("before", es_parse_time, 0); /* it is parsed again by the store's clock */
+    if (es_time_lacks_unit(r->before))
+        cmd_usage_error("--before: '%s' has no unit; write a time such as -365d for 365 days ago", r->before);
     cmd_refuse_both("before", "lost");
     cmd_refuse_both("before", "link");
     refuse_filters(es_filter_options);

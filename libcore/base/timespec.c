@@ -23,6 +23,7 @@ struct scan {
     uint64_t now_us;
     struct esdb_error *err;
     bool has_clock, is_unclear; /* the latter: the local clock shows that time twice, or never */
+    bool lacks_unit;            /* a number in a span was taken for seconds */
 };
 
 /* "byte 6: there is no month 13": the place counts from 1. */
@@ -55,6 +56,12 @@ static bool take(struct scan *s, char c) {
 static void skip_blanks(struct scan *s) {
     while (!at_end(s) && (*s->at == ' ' || *s->at == '\t'))
         s->at++;
+}
+
+static void trim(struct scan *s) {
+    skip_blanks(s);
+    while (s->end > s->at && (s->end[-1] == ' ' || s->end[-1] == '\t'))
+        s->end--;
 }
 
 /* Is the rest this word, in any case? Then it is taken. */
@@ -352,10 +359,12 @@ static int take_span(struct scan *s, uint64_t *out) {
         if ((rc = take_integer(s, &n)) != 0 || (rc = take_fraction(s, &millionths)) != 0)
             return rc;
         skip_blanks(s);
+        const char *before_unit = s->at;
         unit = SECOND;
         if ((size_t)(s->end - s->at) != 3 || es_strncasecmp(s->at, "ago", 3) != 0)
             if ((rc = take_unit(s, &unit)) != 0)
                 return rc;
+        s->lacks_unit |= s->at == before_unit;
         if (__builtin_mul_overflow(n, unit, &part) ||
             __builtin_add_overflow(part, (uint64_t)((unsigned __int128)millionths * unit / SECOND), &part) ||
             __builtin_add_overflow(*out, part, out))
@@ -404,14 +413,12 @@ static int parse_number(struct scan *s, uint64_t *out) {
 
 int esdb_time_parse(struct esdb_text text, uint64_t now_us, uint64_t *epoch_us, struct esdb_error *err) {
     static const char *const days[] = {"yesterday", "today", "tomorrow"};
-    struct scan s = {text.at, text.at, text.at + text.len, now_us, err, false, false};
+    struct scan s = {text.at, text.at, text.at + text.len, now_us, err, false, false, false};
     uint64_t us = now_us;
     int rc = 0;
 
     tzset();
-    skip_blanks(&s);
-    while (s.end > s.at && (s.end[-1] == ' ' || s.end[-1] == '\t'))
-        s.end--;
+    trim(&s);
     for (int i = 0; i < 3; i++)
         if (take_last_word(&s, days[i])) {
             int64_t seconds = midnight(now_us, i - 1);
@@ -438,4 +445,12 @@ bool es_time_is_unclear(const char *text, uint64_t now_us, uint64_t *epoch_us) {
     tzset();
     skip_blanks(&s);
     return next_is_digit(&s) && parse_number(&s, epoch_us) == 0 && s.is_unclear;
+}
+
+bool es_time_lacks_unit(const char *text) {
+    struct scan s = {.start = text, .at = text, .end = text + strlen(text), .now_us = LAST_US / 2};
+    uint64_t us;
+
+    trim(&s);
+    return parse_relative(&s, &us) == 0 && s.lacks_unit;
 }

@@ -92,6 +92,10 @@ files() {
         run -2 esdb-archive delete --before @9000 $words
     done
     run -2 esdb-archive delete --before soon a
+    for time in -365 '365 ago'; do
+        run -2 esdb-archive delete --before "$time" a
+        assert_output --partial -365d
+    done
     run -2 esdb-archive delete --dry-run a/0-1.archive
     run -4 esdb-archive delete --before @9000 --archive nowhere a
     assert_equal "$(files)" a/0-1.archive
