@@ -96,6 +96,34 @@ silently() {
     run -5 esdb-verify -q
 }
 
+@test "the guide's steps for moving archives leave the doctor nothing to report, even after an erasure" {
+    esdb-stream set --max-count 1 --archive=old 'log-*'
+    night log-a
+    esdb-scavenge -q --erase "$(esdb-archive read log-a -n 1 -R --jq .event_id)"
+    sed -n '/^mv -T /,/^```/{/^```/d; s|/mnt/\([a-z]*\)/logs|\1|g; p}' "$REPO/docs/operating/logs.md" >steps
+    bash -e steps
+    assert_not_exists old
+    silently esdb-doctor -q
+    assert_equal "$(esdb-read log-a --with-archive --count)" 4
+}
+
+@test "the previous release opens and scavenges a store whose archives were moved out of it" {
+    needs_release 0.5.0
+    esdb-stream set --max-count 1 --archive a
+    night a
+    mv store/archive/a new
+    esdb-stream set --archive=new a
+    esdb-archive delete -q --lost --archive=store/archive
+    events 3000 b | esdb-append -q --batch 100
+    run -0 "$OLD/esdb-scavenge" --keep 1 --no-require-snapshot b
+    assert_output --regexp '"segments":[1-9]'
+    "$OLD/esdb-verify" -q store
+    assert_equal "$("$OLD/esdb-read" a --with-archive=new --count)" 5
+    rm new/a/0-3.archive # the record is still there, so this version expects the archive
+    run -5 esdb-verify -q
+    assert_output --partial 'a/0-3.archive: is missing'
+}
+
 @test "backups pass after archives were moved to another directory" {
     esdb-stream set --max-count 1 --archive=old a
     night a
