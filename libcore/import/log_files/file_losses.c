@@ -122,8 +122,9 @@ static bool was_missed_in_rotation(const struct es_look *look, const struct es_f
         return false;
     for (size_t i = 0; i < look->count; i++) {
         const struct es_file *f = look->files[i];
+        bool is_new = f->verdict == ES_FILE_MAY_BE_START || (is_new_or_empty(f) && f->record == ES_NO_RECORD);
 
-        if (is_new_or_empty(f) && f->record == ES_NO_RECORD && es_is_same_path(f->path, r->path))
+        if (is_new && es_is_same_path(f->path, r->path))
             return f->status.born_us >= r->gone_us && f->status.born_us < r->gone_us + ES_COPYING_US;
     }
     return false;
@@ -135,7 +136,10 @@ static void find_fates(struct es_look *look) {
         const struct es_file_record *r = es_look_record(look, k);
         struct es_record_view *view = &look->views[k];
 
-        if (view->holder || view->is_awaited || (r->gone_us != 0 && !was_missed_in_rotation(look, r)))
+        if (view->holder)
+            continue;
+        view->was_missed = r->gone_us != 0 && was_missed_in_rotation(look, r);
+        if (view->is_awaited || (r->gone_us != 0 && !view->was_missed))
             continue;
         const struct es_file *in_place = find_in_place(look, r);
 

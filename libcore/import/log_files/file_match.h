@@ -109,6 +109,7 @@ struct es_record_view {
     bool is_awaited;        /* a file may be about to continue it */
     bool is_void;           /* its file has turned out to be something else */
     bool has_lost_inode;    /* that holds another text now */
+    bool was_missed;        /* an earlier look has taken it for removed, in the middle of a rotation */
 };
 
 /* A record with whose text a file may begin. */

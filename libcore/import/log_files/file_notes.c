@@ -20,10 +20,13 @@ static void note_losses(const struct es_look *look, bool *must_save) {
             r->flags = view->fate == ES_RECORD_IS_GONE ? r->flags & ~(uint64_t)ES_FILE_WAS_REPORTED
                                                        : r->flags | ES_FILE_WAS_REPORTED;
         }
+        /* While its log waits, the report is owed. The file that shows this may be gone by the next look. */
+        if (view->was_missed && !is_gone)
+            r->gone_us = 0;
         if (loses_inode)
             r->status.inode = 0;
-        r->is_changed |= is_gone || loses_inode;
-        *must_save |= is_gone || loses_inode;
+        r->is_changed |= is_gone || view->was_missed || loses_inode;
+        *must_save |= is_gone || view->was_missed || loses_inode;
     }
 }
 
