@@ -131,6 +131,15 @@ static bool has_counted_up(const struct es_look *look, const struct es_file *cur
     return false;
 }
 
+/* No fetch explains a file that follows the current one by more than a minute, so the others follow it too. */
+static bool is_left_behind(const struct es_file *current, struct es_file **files, size_t count) {
+    for (size_t i = 0; i < count; i++)
+        if (es_is_same_path(files[i]->log, current->log) && !are_close(files[i], current) &&
+            !precedes_current(files[i], current, false))
+            return true;
+    return false;
+}
+
 static bool is_placed_by_name(const struct es_file *f, const struct es_file *other) {
     if (es_file_is_current(other))
         return es_name_date(es_path_name(f->path)).at || es_name_is_compressed(f->path);
@@ -158,7 +167,7 @@ static void sort_series(const struct es_look *look, struct es_file **files, size
 
     for (size_t i = 0; count > 1 && i < count; i++)
         if (es_file_is_current(files[i]) && !es_name_date(es_path_name(files[i]->path)).at)
-            counts_up = has_counted_up(look, files[i]);
+            counts_up = has_counted_up(look, files[i]) || is_left_behind(files[i], files, count);
     for (size_t i = 1; i < count; i++) {
         struct es_file *f = files[i];
         size_t k = i;
