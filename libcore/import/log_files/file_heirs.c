@@ -290,11 +290,13 @@ static void await_record(const struct search *s, struct es_file *f) {
         }
         f->verdict = ES_FILE_MAY_BE_START;
         f->record = k;
-        f->doubt = has_unverified_lines(f) && !es_is_recent(f->changed_us, look->now_us, ES_REST_US) ? ES_DOUBT_WAITS
-                                                                                                     : ES_DOUBT_NONE;
+        bool is_at_rest = !es_is_recent(f->changed_us, look->now_us, ES_REST_US);
+        bool awaits_warning = has_unverified_lines(f) && !is_at_rest && es_look_is_patient(look, f->series);
+
+        f->doubt = has_unverified_lines(f) && is_at_rest ? ES_DOUBT_WAITS : ES_DOUBT_NONE;
         f->other_path = r->path;
         look->views[k].is_awaited = true;
-        if (span_us <= ES_COPYING_US)
+        if (span_us <= ES_COPYING_US || awaits_warning)
             es_look_hold(look, f->series);
         return;
     }
