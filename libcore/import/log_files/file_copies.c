@@ -209,7 +209,10 @@ static void reconsider_heir(struct es_look *look, struct es_file *heir, struct e
 
     if (p.likeness == ES_TEXTS_DIFFER || p.likeness == ES_FIRST_IS_LONGER)
         return;
-    if (!may_be_fetched(current) || (!is_long(&p) && !is_partial_copy(&p))) {
+    bool is_older = es_file_has_copied_time(current) && es_file_has_copied_time(heir) &&
+                    current->status.modified_us < heir->status.modified_us; /* so it is no new log */
+
+    if (!may_be_fetched(current) || (!is_long(&p) && !is_partial_copy(&p) && !is_older)) {
         note_doubt(heir, ES_DOUBT_SEPARATE, current);
         return;
     }
