@@ -87,9 +87,13 @@ static bool is_beside_emptied(const struct es_look *look, const struct es_file *
 
 /* The patterns no longer match the old path, so they may have followed the files to another disk. */
 static bool may_have_moved_with_tree(const struct es_file *f, const struct es_file_record *r) {
-    return r->has_moved_away && !es_paths_differ_in_date(f->path, r->path) &&
-           (es_paths_share_name(f->path, r->path) ||
-            (r->text.bytes > 0 && es_name_may_be_rotation(f->path, r->log, NULL)));
+    if (!r->has_moved_away)
+        return false;
+    bool is_its_rotation = es_name_may_be_rotation(f->path, r->log, NULL) ||
+                           (es_name_is_of_svlogd(es_path_name(f->path)) && es_paths_share_name(f->log, r->log));
+
+    return !es_paths_differ_in_date(f->path, r->path) &&
+           (es_paths_share_name(f->path, r->path) || (r->text.bytes > 0 && is_its_rotation));
 }
 
 /* Judges a file in another folder than that of the record. Each run of a job may write a file of the same name into a new folder, so

@@ -1,5 +1,6 @@
 /* file_losses.c: draws the conclusions of a look: which logs must wait, what has become of the records that no file continues,
  * and which last lines will not grow any more. */
+#include "libcore/base/each.h"
 #include "libcore/import/log_files/file_rules.h"
 
 /* ---- logs that must wait ---- */
@@ -65,12 +66,43 @@ static bool is_new_or_empty(const struct es_file *f) {
     return f->verdict == ES_FILE_IS_NEW || f->verdict == ES_FILE_IS_EMPTY;
 }
 
-/* Returns whether a file has followed the patterns to another place. */
-static bool has_tree_moved(const struct es_look *look) {
-    for (size_t k = 0; k < look->records->count; k++)
-        if (look->views[k].holder && es_look_record(look, k)->has_moved_away)
+/* The parts in which the folders of two paths differ, such as "logs/" and "disk/" of logs/web/a.log and disk/web/a.log.1. */
+struct move {
+    struct esdb_text from, to;
+};
+
+static struct move find_move(const char *from, const char *to) {
+    struct move m = {es_path_folder(from), es_path_folder(to)};
+
+    while (m.from.len > 0 && m.to.len > 0 && m.from.at[m.from.len - 1] == m.to.at[m.to.len - 1]) {
+        m.from.len--;
+        m.to.len--;
+    }
+    return m;
+}
+
+static bool is_known_move(const struct es_look *look, struct move wanted) {
+    for (ES_EACH(move, m, look->moves))
+        if (fmt_text_equal(m->from, wanted.from) && fmt_text_equal(m->to, wanted.to))
             return true;
     return false;
+}
+
+/* Notes the ways in which known files have followed the patterns to another place. */
+static void find_moves(struct es_look *look) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        if (!look->views[k].holder || !es_look_record(look, k)->has_moved_away)
+            continue;
+        struct move m = find_move(es_look_record(look, k)->path, look->views[k].holder->path);
+
+        if (!is_known_move(look, m))
+            es_buffer_add(&look->moves, &m, sizeof m);
+    }
+}
+
+bool es_file_is_at_moved_path(const struct es_look *look, const struct es_file *f, const struct es_file_record *r) {
+    return r->has_moved_away && look->moves.len > 0 && es_paths_share_name(f->path, r->path) &&
+           is_known_move(look, find_move(r->path, f->path)) && !es_paths_differ_in_date(f->path, r->path);
 }
 
 /* Returns the file at the record's path, or else a new one with its name in a tree that has moved, unless its log is being
@@ -83,13 +115,10 @@ static const struct es_file *find_in_place(const struct es_look *look, const str
 
         if (es_is_same_path(f->path, r->path))
             return f;
-        if (r->has_moved_away && is_new_or_empty(f) && es_paths_share_name(f->path, r->path) &&
-            !es_paths_differ_in_date(f->path, r->path))
+        if (is_new_or_empty(f) && es_file_is_at_moved_path(look, f, r))
             namesake = f;
     }
-    if (!namesake || es_series_are_listed(&look->held_series, namesake->series))
-        return NULL;
-    return has_tree_moved(look) ? namesake : NULL;
+    return namesake && !es_series_are_listed(&look->held_series, namesake->series) ? namesake : NULL;
 }
 
 /* A file that is replaced by one that was known under another name has been rotated out of existence, as it should be. */
@@ -225,8 +254,9 @@ int es_files_conclude(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++)
         if (es_file_is_unsettled(look, look->files[i]))
             es_look_hold(look, look->files[i]->series);
+    find_moves(look);
     find_fates(look);
-    if (look->held_series.failed)
+    if (look->held_series.failed || look->moves.failed)
         return -ENOMEM;
     for (size_t i = 0; i < look->count; i++)
         look->files[i]->is_held = es_series_are_listed(&look->held_series, look->files[i]->series);

@@ -150,6 +150,7 @@ size_t es_look_series_end(const struct es_look *look, size_t begin) {
 void es_look_release(struct es_look *look) {
     es_buffer_release(&look->overdue_series);
     es_buffer_release(&look->held_series);
+    es_buffer_release(&look->moves);
     es_pool_release(&look->memory);
 }
 

@@ -160,6 +160,7 @@ struct es_look {
 
     struct es_record_view *views; /* for each record */
     struct es_buffer held_series; /* uint64_t: the logs that wait for something that is likely to end within a minute */
+    struct es_buffer moves;       /* for file_losses.c */
     struct es_pool memory;
 };
 

@@ -85,6 +85,11 @@ size_t es_look_series_end(const struct es_look *look, size_t begin);
 bool es_path_fits_shortened_name(const char *path, const struct es_file_record *r);
 bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_record *r);
 
+/* ---- file_losses.c ---- */
+
+/* Returns whether the file is where the record's would be, now that its tree has moved. */
+bool es_file_is_at_moved_path(const struct es_look *look, const struct es_file *f, const struct es_file_record *r);
+
 /* ---- the steps ---- */
 
 int es_old_records_complete_paths(struct es_look *look);
