@@ -89,6 +89,15 @@ need_birth_times() {
     has a b c
 }
 
+@test "a copy whose date follows a digit of the name is not taken for another log in silence" {
+    aged '1 hour' web1.log a
+    import 'web1*'
+    cp web1.log web120240305.log
+    echo b >>web1.log
+    run -0 import 'web1*'
+    assert_output --regexp 'web120240305\.log .* copy of web1\.log.*\[file-identity\]$'
+}
+
 @test "removing the invalid row continues the import" {
     aged '1 hour' in/sales.csv id,total 1,10 'page 1' 2,20
     run -8 import_tables

@@ -264,7 +264,16 @@ static bool has_no_name(struct esdb_text text) {
     return true;
 }
 
-/* `added` is the part of the name from a separator on, or from a date that follows a letter. Without an extension, host-1 is a name of its own. */
+/* Returns whether a date begins here without a separator. After a digit, as in web120240305.log, it must have a day. */
+static bool is_joined_date(const char *name, const char *at) {
+    if (!fmt_is_digit(*at) || !(begins_with_sortable_date(at) || begins_with_day(at)))
+        return false;
+    if (is_letter(at[-1]))
+        return es_name_date(name).at == at;
+    return fmt_is_digit(at[-1]) && !es_name_date(name).at && date_length(at) >= FMT_LEN("20240305");
+}
+
+/* `added` is the part of the name from a separator or a date on. Without an extension, host-1 is a name of its own. */
 static bool classify_addition(const char *name, struct esdb_text added, bool is_inner, enum es_name_addition *out) {
     const char *at = added.at + 1;
     size_t digits = count_digits(at);
@@ -273,8 +282,7 @@ static bool classify_addition(const char *name, struct esdb_text added, bool is_
         return false;
     *out = ES_ADDS_DATE;
     if (!is_one_of(*added.at, SEPARATORS))
-        return is_letter(added.at[-1]) && fmt_is_digit(*added.at) && es_name_date(name).at == added.at &&
-               has_no_name(added);
+        return is_joined_date(name, added.at) && has_no_name(added);
     if (es_name_date(at).at == at)
         return weekday_length(at) == added.len - 1 || has_no_name(added);
     if (is_inner) {

@@ -27,6 +27,9 @@ static void test_rotations_are_named_after_their_log(void **state) {
     for (size_t i = 0; i < COUNT(others); i++)
         if (es_name_may_be_rotation(others[i], "app.log", NULL))
             fail_msg("%s is a rotation", others[i]);
+    assert_true(es_name_may_be_rotation("web120240305.log", "web1.log", NULL));
+    assert_false(es_name_may_be_rotation("web1020240305.log", "web1.log", NULL));
+    assert_false(es_name_may_be_rotation("order-1202403.log", "order-1.log", NULL));
 }
 
 static void test_only_dates_make_a_series(void **state) {
