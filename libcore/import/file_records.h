@@ -39,6 +39,7 @@ enum es_file_flag {
     ES_FILE_IS_IN_DOUBT = 8,    /* it is taken for a copy, which a warning has yet to say */
     ES_FILE_IS_IN_ARRAY = 16,   /* the imported text ends within a JSON array */
     ES_FILE_IS_PAST_ARRAY = 32, /* it includes the end of that array */
+    ES_FILE_WAS_RENAMED = 64,   /* this very inode was seen to get another name */
 };
 
 /* The beginning of a text. */

@@ -30,10 +30,6 @@ is_changed_since_write() {
     [ "$(stat -c %z "$1")" != "$(stat -c %y "$1")" ]
 }
 
-need_birth_times() {
-    [ "$(stat -c %W .)" -gt 0 ] || skip 'the file system does not say when a file was created'
-}
-
 @test "a pattern may be spelled in another way, from another directory" {
     aged '1 hour' logs/app.log a
     import 'logs/*'

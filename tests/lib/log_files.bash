@@ -22,3 +22,7 @@ assert_silent() {
     run -0 "$@"
     assert_output ''
 }
+
+need_birth_times() {
+    [ "$(stat -c %W .)" -gt 0 ] || skip 'the file system does not say when a file was created'
+}

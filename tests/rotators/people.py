@@ -64,6 +64,8 @@ class Corrector:
         lines[number] = lines[number].replace(*CORRECTION, 1)
         assert file.text
         file.text.corrected_line = number + 1
+        was_seen_renamed = any(time < file.renamed for time, _ in file.text.sightings)
+        file.text.seems_written_over = file.text is not writer.log.texts[-1] and not was_seen_renamed
         writer.log.may_be_lost = True
         if self.rng.random() < 0.5:
             world.renew(file)

@@ -38,8 +38,8 @@ def is_corrected_early(text: Text) -> bool:
 
 
 def may_pass_for_rotation(text: Text) -> bool:
-    """Returns whether its program writes over old files, or it has been at several paths."""
-    return text.log.has_weekdays or not text.log.shows_succession or len(text.paths) > 1
+    """Returns whether its program writes over old files, or might do so for all that the importer could see."""
+    return text.log.has_weekdays or not text.log.shows_succession or text.seems_written_over
 
 
 def describe(text: Text, line: bytes) -> str:

@@ -40,6 +40,7 @@ class Text:
         self.was_seen_left = False  # the importer could see it after its program had left it
         self.was_truncated = False
         self.corrected_line = 0  # from 1: the line that a person has changed
+        self.seems_written_over = False  # it was changed in a rotated file, and the importer had not seen that being renamed
         self.banner_copies = 0  # finished copies that held no more than the banner
 
 
@@ -49,6 +50,7 @@ class File:
         self.fd = fd
         self.real_inode = os.fstat(self.fd).st_ino
         self.born = self.modified = self.changed = now
+        self.renamed = 0  # when it last got another path
         self.content = b''  # without the NUL bytes before and after it
         self.text: Text | None = None
         self.length = 0  # of the text that can be read from it
@@ -221,6 +223,7 @@ class World:
         if new in self.files:
             self.free_inodes.append(self.files[new].inode)
         file = self.files.pop(old)
+        file.renamed = self.now
         self.place(file, new)
         self.note(file, f'rename {old} to')
 

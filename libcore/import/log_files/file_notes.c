@@ -41,6 +41,10 @@ static int note_file(const struct es_file *f, struct es_file_record *r, bool *mu
         r->state = r->original != 0 ? ES_FILE_FINISHED : ES_FILE_UNFINISHED;
     if (es_file_is_rotated(f, r))
         r->flags |= ES_FILE_WAS_ROTATED;
+    if (!es_file_is_same(&r->status, &f->status))
+        r->flags &= ~(uint64_t)ES_FILE_WAS_RENAMED;
+    else if (es_file_is_rotated(f, r) && !es_paths_share_name(f->path, r->path))
+        r->flags |= ES_FILE_WAS_RENAMED;
     *must_save |= has_moved && *r->path;
     r->status = f->status;
     r->gone_us = r->folder = 0;

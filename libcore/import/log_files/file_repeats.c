@@ -51,32 +51,6 @@ static bool may_repeat(const struct es_look *look, const struct es_file *f, cons
     return !is_new_log && !es_paths_differ_in_date(f->path, r->path);
 }
 
-static bool has_unrotated_log(const struct es_look *look, const struct es_file *f) {
-    for (size_t i = 0; i < look->count; i++)
-        if (look->files[i]->is_own && es_is_same_path(look->files[i]->path, f->log))
-            return true;
-    return false;
-}
-
-/* Returns whether the file has been edited, if only in its first line. No rotation uses a date again, or renames another file to
- * this path while the log itself stays. */
-static bool has_replaced_without_rotation(const struct es_look *look, const struct es_file *f,
-                                          const struct es_file_record *r) {
-    if (r->gone_us != 0 || !es_is_same_path(f->path, r->path))
-        return false;
-    struct esdb_text date = es_name_date(es_path_name(f->path));
-
-    if (date.at)
-        return fmt_is_digit(*date.at);
-    return (r->flags & ES_FILE_WAS_ROTATED || !f->was_overwritten) && has_unrotated_log(look, f);
-}
-
-/* No rotation both renames a file and gives it another text. Without the time of birth, its inode may have been used again. */
-static bool was_edited_and_renamed(const struct es_file *f, const struct es_file_record *r) {
-    return f->was_overwritten && f->status.born_us != 0 && es_file_is_same(&f->status, &r->status) && r->folder == 0 &&
-           !es_paths_share_name(f->path, r->path);
-}
-
 /* Checkpoints cover only lines that have ended, but all the events of a finished file may come after the last of them. */
 static bool has_only_unchecked_events(const struct es_look *look, const struct es_file_record *r) {
     bool has_events =
@@ -100,10 +74,8 @@ static const struct es_file_record *find_repeated(const struct es_look *look, st
     for (size_t k = look->records->count; k-- > 0;) {
         const struct es_file_record *r = es_look_record(look, k);
 
-        if (look->views[k].holder || look->views[k].is_void || r->original != 0 || r->text.bytes == 0)
+        if (look->views[k].holder || !es_record_has_imported_text(look, k))
             continue;
-        if (has_replaced_without_rotation(look, f, r) || was_edited_and_renamed(f, r))
-            return r;
         if (has_only_unchecked_events(look, r) && may_repeat(look, f, r) && begins_with_record(look, f, k))
             return r;
         uint64_t lines = count_shared_lines(&f->start.text, &r->text);
@@ -123,15 +95,42 @@ static bool begins_at_first_byte(const struct es_look *look, const struct es_fil
     return f->verdict == ES_FILE_IS_NEW;
 }
 
+/* Returns the file of which this one is an editor's backup with the same beginning, or NULL. */
+static const struct es_file *find_backed_up(const struct es_look *look, const struct es_file *f) {
+    if (look->has_finished_files || !fmt_text_ends(fmt_text(f->path), "~"))
+        return NULL;
+    for (size_t i = 0; i < look->count; i++) {
+        const struct es_file *other = look->files[i];
+
+        if (!es_file_is_source(other) || !es_path_is_backup_of(f->path, other->path))
+            continue;
+        const struct es_text_sum *text = other->record == ES_NO_RECORD || other->start.is_known
+                                             ? &other->start.text
+                                             : &es_look_record(look, other->record)->text;
+
+        return count_shared_lines(&f->start.text, text) > look->header_lines ? other : NULL;
+    }
+    return NULL;
+}
+
+static void find_repeat(const struct es_look *look, struct es_file *f) {
+    const struct es_file_record *r = find_repeated(look, f);
+    const struct es_file *original = find_backed_up(look, f);
+
+    if (r || es_file_was_edited(look, f)) {
+        f->doubt = ES_DOUBT_REPEATS;
+        f->other_path = r ? r->path : f->path;
+    } else if (original) {
+        f->doubt = ES_DOUBT_SEPARATE;
+        f->other_path = original->path;
+    }
+}
+
 void es_files_find_repeats(struct es_look *look) {
     for (size_t i = 0; i < look->count; i++) {
         struct es_file *f = look->files[i];
-        bool is_silent = begins_at_first_byte(look, f) && f->doubt == ES_DOUBT_NONE && !f->is_held;
-        const struct es_file_record *r = is_silent ? find_repeated(look, f) : NULL;
 
-        if (r) {
-            f->doubt = ES_DOUBT_REPEATS;
-            f->other_path = was_edited_and_renamed(f, r) ? f->path : r->path;
-        }
+        if (begins_at_first_byte(look, f) && f->doubt == ES_DOUBT_NONE && !f->is_held)
+            find_repeat(look, f);
     }
 }

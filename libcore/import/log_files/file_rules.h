@@ -62,6 +62,12 @@ static inline struct es_file_record *es_look_record(const struct es_look *look, 
     return &look->records->at[index];
 }
 
+static inline bool es_record_has_imported_text(const struct es_look *look, size_t index) {
+    const struct es_file_record *r = es_look_record(look, index);
+
+    return !look->views[index].is_void && r->original == 0 && r->text.bytes > 0;
+}
+
 /* ---- file_match.c ---- */
 
 void es_file_set_log(struct es_file *f, const char *log);
@@ -89,6 +95,11 @@ bool es_file_has_shortened_name(const struct es_file *f, const struct es_file_re
 
 /* Returns whether the file is where the record's would be, now that its tree has moved. */
 bool es_file_is_at_moved_path(const struct es_look *look, const struct es_file *f, const struct es_file_record *r);
+
+/* ---- file_edits.c ---- */
+
+/* Returns whether a new file must be a known one that was edited, whatever it begins with. */
+bool es_file_was_edited(const struct es_look *look, const struct es_file *f);
 
 /* ---- the steps ---- */
 

@@ -331,3 +331,21 @@ bool es_name_may_be_rotation(const char *path, const char *log, enum es_name_add
     }
     return false;
 }
+
+uint64_t es_name_rotation_number(const char *path, const char *log) {
+    const char *name = es_path_name(path), *log_name = es_path_name(log);
+    enum es_name_addition addition;
+    uint64_t number = 0;
+
+    if (!es_name_may_be_rotation(path, log, &addition))
+        return 0;
+    if (addition != ES_ADDS_INNER_NUMBER)
+        return addition == ES_ADDS_NUMBER && es_name_generation(name, &number) ? number : 0;
+    const char *digits = name + (strrchr(log_name, '.') - log_name) + 1;
+
+    return es_digits_parse((struct esdb_text){digits, count_digits(digits)}, &number) ? number : 0;
+}
+
+bool es_path_is_backup_of(const char *path, const char *original) {
+    return fmt_begins(path, original) && strcmp(path + strlen(original), "~") == 0;
+}

@@ -43,6 +43,12 @@ bool es_name_next_earlier(const char *name, struct es_earlier_name *e);
 /* Returns whether the name in the first path may be that in the second one after a rotation. *addition may be NULL. */
 bool es_name_may_be_rotation(const char *path, const char *log, enum es_name_addition *addition);
 
+/* Returns the 2 of app.log.2.gz and of app-2.log if the log is named app.log, and 0 for a name without such a number. */
+uint64_t es_name_rotation_number(const char *path, const char *log);
+
+/* Returns whether the first path is the second one with the ~ that an editor adds for its backup. */
+bool es_path_is_backup_of(const char *path, const char *original);
+
 /* svlogd and multilog rename "current" to an @ and a time. */
 bool es_name_is_of_svlogd(const char *name);
 
