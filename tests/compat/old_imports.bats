@@ -53,6 +53,18 @@ end_copy() {
     has one two
 }
 
+@test "0.4.0: a log of which it saw only half a line is followed to another disk" {
+    mkdir logs
+    printf on >logs/app.log
+    touch -d '1 minute ago' logs/app.log
+    old_import 'logs/*'
+    cp -a logs disk && rm -r logs
+    assert_silent import 'disk/*'
+    echo e >>disk/app.log
+    import 'disk/*'
+    has one
+}
+
 # reserved TEXT: 0.4 imports a log that has NUL bytes after this text, and takes it for finished.
 reserved() {
     printf '%b' "$1" >web1.log

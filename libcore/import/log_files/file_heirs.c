@@ -122,7 +122,10 @@ static enum link find_link_across_folders(const struct es_file *f, const struct 
 static enum link find_link(const struct es_look *look, const struct es_file *f, size_t record) {
     const struct es_file_record *r = es_look_record(look, record);
 
-    if (r->state == ES_FILE_FROM_INPUT || (r->text.bytes > 0 && es_file_has_time_of(f, &r->status)))
+    if (r->state == ES_FILE_FROM_INPUT)
+        return SURE_LINK;
+    if (es_file_has_time_of(f, &r->status) &&
+        (r->text.bytes > 0 || (r->status.size > 0 && es_paths_share_name(f->path, r->path))))
         return SURE_LINK;
     if (may_have_moved(f, r)) {
         bool is_plausible = has_appeared_as_it_went(f, r) && (is_in_its_place(f, r) || keeps_order(look, f, r));
