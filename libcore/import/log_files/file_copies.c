@@ -122,7 +122,8 @@ static void take_over(struct es_look *look, struct es_file *f, struct es_file *c
     const struct es_file_record *r = es_look_record(look, current->record);
     struct es_probe probe = {.bytes = r->text.bytes, .record = current->record};
 
-    if (f->status.modified_us < r->status.modified_us || es_file_is_unchanged(&current->status, &r->status))
+    if (f->status.modified_us < r->status.modified_us || es_file_is_unchanged(&current->status, &r->status) ||
+        es_file_is_no_new_rotation(look, f))
         return;
     look->reader.scan(look->reader.context, f, &probe, 1, ES_START_BYTES);
     if (probe.fits)

@@ -10,7 +10,21 @@ static bool was_edited_and_renamed(const struct es_file *f, const struct es_file
 
 /* No rotation uses a date again, although it does use a weekday again. */
 static bool has_its_date(const struct es_file *f, const struct es_file_record *r) {
-    return es_paths_share_name(f->path, r->path) && fmt_is_digit(*es_name_date(es_path_name(r->path)).at);
+    const char *date = es_paths_share_name(f->path, r->path) ? es_name_date(es_path_name(r->path)).at : NULL;
+
+    return date && fmt_is_digit(*date);
+}
+
+bool es_file_is_no_new_rotation(const struct es_look *look, const struct es_file *f) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *r = es_look_record(look, k);
+
+        if (!look->views[k].holder && es_record_has_imported_text(look, k) &&
+            (was_edited_and_renamed(f, r) ||
+             (r->gone_us == 0 && has_its_date(f, r) && es_is_same_path(f->path, r->path))))
+            return true;
+    }
+    return false;
 }
 
 /* rotatelogs -n writes over old files, but renames none. */
@@ -65,7 +79,7 @@ static bool stands_behind_known_files(const struct es_look *look, const struct e
         bool may_count_up =
             then == 0 && now > 0 && !usually_counts_down && f->status.modified_us >= holder->status.modified_us;
 
-        if (then > old_number || now >= number || may_count_up)
+        if ((then > 0 && then >= old_number) || now >= number || may_count_up)
             return false;
         has_later = true;
     }

@@ -98,6 +98,9 @@ bool es_file_is_at_moved_path(const struct es_look *look, const struct es_file *
 
 /* ---- file_edits.c ---- */
 
+/* Returns whether the inode or the date of a file without a record is that of a known file, so that no rotation has just made it. */
+bool es_file_is_no_new_rotation(const struct es_look *look, const struct es_file *f);
+
 /* Returns whether a new file must be a known one that was edited, whatever it begins with. */
 bool es_file_was_edited(const struct es_look *look, const struct es_file *f);
 
