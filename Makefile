@@ -14,9 +14,10 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 
 # ---- what there is -------------------------------------------------------------------------------------------------
 
-# The version stands once, in the public header.
+# The version comes from the public header.
 VERSION := $(shell sed -n 's/^\#define ESDB_VERSION[A-Z_]* *"\([0-9.]*\)".*/\1/p' libcore/esdb.h 2>/dev/null | head -n 1)
 VERSION := $(or $(VERSION),0.1.0)
+# The soname does not follow the version, because programs that were linked with any release must keep running.
 SOVERSION := 0
 
 FORMAT_SRC := $(wildcard format/*.c format/*/*.c)

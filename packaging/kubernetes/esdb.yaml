@@ -70,7 +70,7 @@ spec:
                     app.kubernetes.io/name: esdb
       containers:
         - name: raftd
-          image: localhost/esdb-full:0.4.0
+          image: localhost/esdb-full:1.0.0
           args: [raftd, -c, /etc/esdb/node.yaml, --expect, "esdb-0,esdb-1,esdb-2"]
           env:
             - {name: ESDB_STORE, value: /data/store}
