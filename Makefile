@@ -378,7 +378,7 @@ SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-root deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
 .PHONY: demo demo-cluster quick precheck check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
-.PHONY: wheel deb dist portable image image-full check-packages check-cross install install-debug uninstall clean help $(DEPS)
+.PHONY: wheel deb dist portable image image-full release check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
 ISOLATED := demo demo-cluster quick precheck check check-all interop lint torture coverage bench $(addprefix bench-,peers growth http ds links decisions programs backup cluster)
@@ -497,6 +497,10 @@ image image-full: deps-build
 portable: deps-build
 	+@$(SUBMAKE) complete launchers
 	@$(PACKAGING) packaging/portable
+
+release: deps-build deps-wheel deps-deb
+	+@$(SUBMAKE) complete launchers
+	@$(PACKAGING) packaging/release
 
 # lintian on the Debian packages; the images in a container runtime.
 check-packages: deps-packages deb image image-full

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The source archive, the image of the tools, and the Debian packages' maintainer scripts. What takes longer is left to
-# "make check-packages" and "make fresh-machine".
+# The source archive, the image of the tools, the files of a release, and the Debian packages' maintainer scripts.
+# What takes longer is left to "make check-packages" and "make fresh-machine".
 load ../lib/load
 load ../lib/package
 
@@ -68,6 +68,24 @@ maintainer() {
     PATH=/nonexistent root/usr/bin/esdb init shop
     PATH=/nonexistent root/usr/bin/esdb append -q -S shop -t Placed -d total=12 order-1
     assert_equal "$(esdb-read -S shop order-1 --output data)" '{"total":12}'
+}
+
+@test "make release leaves exactly the files of a release in its folder, with their checksums" {
+    needs_built esdb-raftd esdb-httpd esdb.so
+    skip_if_variant
+    command -v dpkg-shlibdeps >/dev/null || skip 'needs dpkg-dev'
+    local version
+    version=$(esdb --version)
+    version=${version#esdb }
+    mkdir -p "out/release-$version"
+    touch "out/release-$version/outdated.deb"
+    DPKG_DEB_COMPRESSOR_TYPE=none package release out
+    assert_equal "$(ls -A out)" "release-$version"
+    cd "out/release-$version"
+    sha256sum --check --strict SHA256SUMS
+    assert_equal "$(cut -d ' ' -f 3 SHA256SUMS | sort)" "$(find . -type f ! -name SHA256SUMS -printf '%P\n' | sort)"
+    assert_equal "$(find . -name '*.deb' | wc -l)" "$(grep -c '^Package:' "$REPO/packaging/debian/control")"
+    ls "esdb-$version.tar.gz" "esdb-$version"-linux-*.tar.gz "libesdb-$version"-*.whl esdb{,-full}-"$version"-*.oci.tar
 }
 
 @test "installing the tools creates the user and the directory for stores, once" {
