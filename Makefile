@@ -413,6 +413,12 @@ check-all: PART = all
 quick check check-all: check-build
 	@$(CHECK)
 
+# The tests of earlier releases, against this build. RELEASES=0.5.0 runs those of one release, TESTS some files.
+.PHONY: check-released
+check-released: deps-build deps-test
+	+@$(SUBMAKE) complete helpers
+	@tests/compat/check-released
+
 # The first job of the hosted workflow.
 precheck: deps-build deps-test deps-lint
 	+@$(SUBMAKE) complete
