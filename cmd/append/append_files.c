@@ -211,6 +211,7 @@ static bool import_files(struct run *r, struct es_look *look) {
 
     report_findings(r, look);
     if (cmd_finish_warnings(0) != 0) {
+        cmd_message("the import has stopped before it wrote anything that these warnings concern");
         importer->reports.status = ES_EXIT_INCOMPLETE;
         return false;
     }

@@ -109,8 +109,8 @@ void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
                 f->path);
     else if (f->doubt == ES_DOUBT_REPEATS)
         es_warn(ES_WARN_FILE_IDENTITY,
-                "%s is imported from its beginning, although it begins like the file that was at %s; the lines that "
-                "both have are stored twice",
+                "%s is imported from its beginning, although it begins like the file that was at %s; if it is that "
+                "file, the lines that both have are stored twice",
                 f->path, f->other_path);
 }
 

@@ -333,12 +333,22 @@ static int load_files(esdb *db, struct es_file_records *r, bool will_write, stru
     return rc != 0 ? rc : fail_to_parse(r, es_file_records_parse_list(r, data), err);
 }
 
+/* A first run records its files even if it fails at the first line. Its options may then be corrected. */
+static int check_target(const struct es_file_records *r, struct esdb_error *err) {
+    for (size_t i = 0; r->resume.had_other_target && i < r->count; i++)
+        if (r->at[i].text.bytes > 0)
+            return es_resume_refuse_target(&r->resume, err);
+    return 0;
+}
+
 int es_file_records_load(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
                          struct esdb_error *err) {
     *r = (struct es_file_records){0};
     int rc = es_resume_load(db, o, true, &r->resume, err);
 
-    return rc != 0 ? rc : load_files(db, r, true, err);
+    if (rc == 0)
+        rc = load_files(db, r, true, err);
+    return rc != 0 ? rc : check_target(r, err);
 }
 
 int es_file_records_peek(esdb *db, const struct esdb_import_options *o, struct es_file_records *r,
@@ -346,7 +356,9 @@ int es_file_records_peek(esdb *db, const struct esdb_import_options *o, struct e
     *r = (struct es_file_records){0};
     int rc = es_resume_peek(db, o, &r->resume, err);
 
-    return rc != 0 ? rc : load_files(db, r, false, err);
+    if (rc == 0)
+        rc = load_files(db, r, false, err);
+    return rc != 0 ? rc : check_target(r, err);
 }
 
 /* ---- writing ---- */

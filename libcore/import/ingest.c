@@ -333,13 +333,18 @@ struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_eve
     return g->is_mapped ? g->mapped : strip_whole(g);
 }
 
-/* Returns the beginning of the advice to use --lines, which needs one object on each line. */
-static const char *way_to_lines(const struct es_ingest *g) {
-    if (g->array != ES_ARRAY_NONE)
-        return "pipe an array of arbitrary objects through jq -c '.[]' and add";
-    if (memchr(g->envelope.whole.at, '\n', g->envelope.whole.len))
-        return "pipe arbitrary JSON through jq -c . and add";
-    return "import arbitrary JSON with --map or with";
+#define AS_LINES "--lines --content-type application/json"
+
+/* --lines needs one object on each line. Files cannot be piped through jq for that, but any --map takes whole objects as data. */
+static const char *way_to_import_objects(const struct es_ingest *g) {
+    const bool is_array = g->array != ES_ARRAY_NONE;
+
+    if (!is_array && !memchr(g->envelope.whole.at, '\n', g->envelope.whole.len))
+        return "import arbitrary JSON with --map or with " AS_LINES;
+    if (g->file)
+        return "import arbitrary JSON with a --map, such as --map metadata.file={file.name}";
+    return is_array ? "pipe an array of arbitrary objects through jq -c '.[]' and add " AS_LINES
+                    : "pipe arbitrary JSON through jq -c . and add " AS_LINES;
 }
 
 static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_event *e) {
@@ -359,10 +364,8 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     if (v->unknown && !g->is_cloudevent && g->expects_cloudevents)
         return es_ingest_bad(g, v->whole.at, "CloudEvent: specversion is missing");
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
-        return es_ingest_bad(
-            g, v->unknown - 1,
-            "unknown key \"%.*s\": put it inside \"data\", or %s --lines --content-type application/json",
-            (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown, way_to_lines(g));
+        return es_ingest_bad(g, v->unknown - 1, "unknown key \"%.*s\": put it inside \"data\", or %s",
+                             (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown, way_to_import_objects(g));
     if (!g->is_cloudevent && /* twice: base 64 may be unescaped, then decoded */
         !es_ingest_make_room(g, 2 * v->whole.len + g->members.size))
         return ES_INGEST_FAILED;

@@ -25,6 +25,12 @@ uint64_t es_resume_target(const struct esdb_import_options *o) {
     return (uint32_t)XXH3_64bits_withSeed(stream.at, stream.len, seed);
 }
 
+int es_resume_refuse_target(const struct es_resume *r, struct esdb_error *err) {
+    return es_fail(err, ESDB_EHISTORY,
+                   "--resume %s: that import has another STREAM, --map stream_id or form of input; use a new NAME",
+                   r->stream + strlen(FMT_IMPORT_PREFIX));
+}
+
 /* Reads the newest durable event. 0 or a code. */
 static int read_newest(esdb *db, bool takes_files, struct es_resume *r, struct esdb_error *err) {
     struct esdb_event e;
@@ -40,6 +46,7 @@ static int read_newest(esdb *db, bool takes_files, struct es_resume *r, struct e
     es_buffer_clear(&r->files);
     (void)es_json_number(e.data, "lines", &r->lines);
     r->has_sum = es_json_number(e.data, "sum", &r->sum);
+    r->had_other_target = es_json_number(e.data, "target", &target) && target != r->target;
     if (fmt_text_is(e.event_type, FMT_RECORD_LOST))
         rc = es_fail(err, ESDB_EINCOMPLETE,
                      "%s: its progress was lost when the store was restored; see which events are there, and import "
@@ -55,10 +62,8 @@ static int read_newest(esdb *db, bool takes_files, struct es_resume *r, struct e
         rc = es_fail(err, -ENOMEM, "%s", r->stream);
     else if (!has_files && !es_json_number(e.data, "bytes", &r->bytes))
         rc = es_fail(err, ESDB_EINVALID, "%s: the newest event is not a progress record", r->stream);
-    else if (es_json_number(e.data, "target", &target) && target != r->target)
-        rc = es_fail(err, ESDB_EHISTORY,
-                     "--resume %s: that import has another STREAM, --map stream_id or form of input; use a new NAME",
-                     r->stream + strlen(FMT_IMPORT_PREFIX));
+    else if (r->had_other_target && !has_files)
+        rc = es_resume_refuse_target(r, err);
     esdb_cursor_close(cursor);
     return rc;
 }

@@ -13,13 +13,18 @@ struct es_resume {
     bool has_sum;
     uint64_t sum;           /* checksum of these bytes */
     uint64_t target;        /* checksum of the options that say where events go */
+    bool had_other_target;  /* the newest event was written with other such options */
     struct es_buffer files; /* the data of a record of file_records.h; empty: it is another */
 };
 
 /* Returns a checksum of the options that say where events go. */
 uint64_t es_resume_target(const struct esdb_import_options *o);
 
-/* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target or kind of import. With `takes_files`, the caller releases r->files. */
+/* Returns the ESDB_EHISTORY for r->had_other_target. */
+int es_resume_refuse_target(const struct es_resume *r, struct esdb_error *err);
+
+/* Reads the progress recorded as o->resume. ESDB_EHISTORY: it belongs to another target or kind of import. With `takes_files`, the
+ * caller releases r->files, and judges the target of an import of files. */
 int es_resume_load(esdb *db, const struct esdb_import_options *o, bool takes_files, struct es_resume *r,
                    struct esdb_error *err);
 

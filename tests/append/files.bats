@@ -299,3 +299,18 @@ imports() {
     run -0 esdb-append --lines -t Line --resume app --files app.log app
     assert_output --partial 'app.log: the last line is not complete yet'
 }
+
+@test "an import that has failed at its first line takes the advised options, and then keeps them" {
+    printf '{"a":1}\n{"a":2}\n' >lines.json
+    printf '[\n{"a":1},\n{"a":2}\n]\n' >array.json
+    local name command advice
+    for name in lines array; do
+        command=(esdb-append -q -t Row --resume "$name" --finished --files "$name.json")
+        run -8 "${command[@]}" "$name"
+        read -r -a advice < <(grep -o -E -e '--lines --content-type .*|--map metadata.*' <<<"$output")
+        "${command[@]}" "${advice[@]}" "$name"
+        assert_equal "$(esdb-read "$name" --jq .data.a | xargs)" '1 2'
+        run -9 "${command[@]}" "${advice[@]}" elsewhere
+        assert_output --partial 'another STREAM'
+    done
+}
