@@ -355,6 +355,11 @@ int es_replica_prepare(struct es_replica *r, esdb_batch *b, unsigned flags, uint
     return 0;
 }
 
+void es_replica_forget_prepared(struct es_replica *r, const esdb_batch *b) {
+    if (r->prepared == b)
+        r->prepared = NULL;
+}
+
 /* Records in the head page that the frame contains tombstones, so that readers look for them. */
 static void note_tombstones(struct es_replica *r, const struct fmt_frame *f, const unsigned char *frame) {
     struct fmt_event e;

@@ -53,9 +53,12 @@ int es_replica_check(struct es_replica *r, uint64_t first, struct esdb_error *er
 int es_replica_reserve(struct es_replica *r, size_t len, struct esdb_error *err);
 
 /* Builds a frame of this node as the leader, for the next index: es_prepare_frame. The batch must stay until the frame
- * was written or the next one is prepared. *frame is borrowed from it. */
+ * was written, the next one is prepared, or the frame is forgotten. *frame is borrowed from it. */
 int es_replica_prepare(struct es_replica *r, esdb_batch *b, unsigned flags, uint64_t term, const unsigned char **frame,
                        size_t *len, struct esdb_receipt *receipt, struct esdb_error *err);
+
+/* Forgets the frame that was prepared from this batch, if it has not been written. */
+void es_replica_forget_prepared(struct es_replica *r, const esdb_batch *b);
 
 /* Writes a frame, with the header and payload that all nodes have in their logs. It must continue the log. */
 int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t len, struct esdb_error *err);

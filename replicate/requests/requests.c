@@ -65,6 +65,8 @@ static int take_batch(struct rd_requests *r, esdb_batch **out) {
 
 static void free_request(struct request *q) {
     struct rd_requests *r = q->all;
+    if (r->host->log)
+        rd_log_forget_prepared(r->host->log, q->batch);
     if (q->state == GONE && q->code == 0 && q->bytes.len <= SPARE_BYTES && r->spare_count < RD_SPARE_BATCHES)
         r->spare[r->spare_count++] = q->batch;
     else

@@ -586,6 +586,10 @@ int rd_log_read(struct rd_log *l, uint64_t first, uint32_t count, size_t bytes, 
     return rc;
 }
 
+void rd_log_forget_prepared(struct rd_log *l, const esdb_batch *b) {
+    es_replica_forget_prepared(l->replica, b);
+}
+
 int rd_log_prepare(struct rd_log *l, esdb_batch *b, unsigned flags, uint64_t term, struct rep_entry *entry,
                    struct esdb_receipt *receipt, uint64_t *rests, struct esdb_error *err) {
     const unsigned char *frame;

@@ -119,6 +119,9 @@ int rd_log_read(struct rd_log *l, uint64_t first, uint32_t count, size_t bytes, 
 int rd_log_prepare(struct rd_log *l, esdb_batch *b, unsigned flags, uint64_t term, struct rep_entry *entry,
                    struct esdb_receipt *receipt, uint64_t *rests, struct esdb_error *err);
 
+/* Must be called before a batch that rd_log_prepare has got is closed, since its frame may have been refused. */
+void rd_log_forget_prepared(struct rd_log *l, const esdb_batch *b);
+
 /* Returns the receipt of the batch written as the frame with that index. Valid as long as the batch.
  * behind: events of other requests that follow those of b in the frame. */
 int rd_log_receipt(struct rd_log *l, esdb_batch *b, uint64_t index, uint32_t behind, struct esdb_receipt *out,
