@@ -75,28 +75,32 @@ static bool has_space(void *host, size_t len) {
     return rd_has_space(host, len);
 }
 
-/* Returns whether one of the frames removes events, or none has events: a scavenge also needs barriers, to end a segment. */
-static bool may_free_space(const struct rep_frames *frames) {
+/* Returns the size of the frames up to the first one that removes events. If none has events, it returns that of all, because a
+ * scavenge also needs barriers, to end a segment. 0: these frames free no space. */
+static size_t size_until_removal(const struct rep_frames *frames) {
     struct fmt_frame f;
     struct fmt_event first;
     bool has_events = false;
     for (size_t at = 0; at < frames->len; at += f.frame_len) {
         const unsigned char *frame = frames->at + at;
         if (fmt_frame_decode(frame, frames->len - at, &f) != NULL || f.frame_len > frames->len - at)
-            return false;
+            return 0;
         if (f.count > 0 && fmt_event_decode(frame + f.header_len, f.frame_len - f.header_len, &first) == NULL &&
             fmt_is_meta(first.stream_id))
-            return true;
+            return at + f.frame_len;
         has_events |= f.count > 0;
     }
-    return !has_events;
+    return has_events ? 0 : frames->len;
 }
 
 /* A majority must store a removal before any node can free space by it. So a follower gives up indexes for that, as a scavenge
- * does on its own node. Other frames would only use up this last resort. */
+ * does on its own node. They are also the last resort of a compaction, so half of them must suffice. */
 static bool make_room(void *context, const struct rep_frames *frames, size_t len) {
     struct rd_host *host = context;
-    if (!host->full || host->stopping || host->disk.stalled || !may_free_space(frames))
+    if (!host->full || host->stopping || host->disk.stalled)
+        return false;
+    const size_t needed = size_until_removal(frames);
+    if (needed == 0 || needed > rd_log_index_size(host->log) / 2)
         return false;
     rd_log_make_room(host->log, len + RESERVED);
     return rd_has_space(host, len);

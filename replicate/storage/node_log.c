@@ -469,6 +469,20 @@ int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err) {
     return es_replica_cut(l->replica, index, err);
 }
 
+uint64_t rd_log_index_size(struct rd_log *l) {
+    esdb *db = es_replica_db(l->replica);
+    struct stat st;
+    uint64_t *names, size = 0;
+    size_t count;
+    if (es_segment_list(db, &names, &count, NULL) < 0)
+        return 0;
+    for (size_t i = 0; i < count; i++)
+        if (es_segment_stat(db, names[i], ES_NAME_INDEX, &st) == 0)
+            size += (uint64_t)st.st_size;
+    free(names);
+    return size;
+}
+
 static void delete_indexes(struct rd_log *l, size_t len) {
     esdb *db = es_replica_db(l->replica);
     uint64_t *names;

@@ -72,6 +72,8 @@ int rd_log_save(struct rd_log *l, uint64_t term, uint64_t vote, struct esdb_erro
 /* Reserves space for `len` bytes of frames at the end of the log. -ENOSPC, -EDQUOT, -EFBIG: there is not enough, and
  * nothing was done; any other error: the node must stop. */
 int rd_log_reserve(struct rd_log *l, size_t len, struct esdb_error *err);
+/* Returns the size of the indexes of closed segments. */
+uint64_t rd_log_index_size(struct rd_log *l);
 /* Deletes indexes of closed segments, which are rebuilt, until rd_log_reserve succeeds. It does nothing beside a compaction. */
 void rd_log_make_room(struct rd_log *l, size_t len);
 int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err);

@@ -200,9 +200,19 @@ frees_followers() {
     needs_root
     fill_followers
     indexes=$(ls {b,c}/log/*.idx)
-    printf '%0400000d\n' 0 >line
+    printf "%0$(($(cat b/log/*.idx | wc -c) / 4))d\n" 0 >line
     run -10 esdb-append -S a -q --timeout 2s --lines -t Line big <line
     wait_for 30 found a disk_full b
     assert_equal "$(ls {b,c}/log/*.idx)" "$indexes"
     frees_followers
+}
+
+@test "full followers keep their indexes if half of them would not make room for what precedes a scavenge" {
+    needs_root
+    fill_followers
+    indexes=$(ls {b,c}/log/*.idx)
+    printf "%0$(($(cat b/log/*.idx | wc -c) / 2))d\n" 0 >line
+    run -10 esdb-append -S a -q --timeout 2s --lines -t Line big <line
+    run -10 esdb-scavenge -q -S a --keep 1 --no-require-snapshot --no-compact log-1
+    assert_equal "$(ls {b,c}/log/*.idx)" "$indexes"
 }
