@@ -34,7 +34,7 @@ overwrite() {
     local log before offset=0
     for log in "${logs[0]}" "${logs[-2]}" "${logs[-1]}"; do # compressed, sealed, active
         before=$(cksum <"$log"; stat -c %a "$log")
-        overwrite "$log" $offset 1 '\377'
+        overwrite "$log" $offset 1 "$(printf '\\%o' $((255 - $(od -An -tu1 -j $offset -N 1 "$log"))))"
         run_split esdb-read --all --count
         assert_failure 5
         assert_regex "$stderr" "^esdb-read: [^ ]*$log, offset 0: [a-z ]* \(try esdb-verify --repair\)$"
