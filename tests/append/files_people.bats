@@ -108,6 +108,7 @@ is_changed_since_write() {
     import_tables
     sed -i s/1,10/1,11/ in/sales-2024-03-01.csv
     run -9 import_tables --strict
+    assert_output --partial 'the import has stopped before it wrote anything that these warnings concern'
     assert_equal "$(esdb-read rows --count)" 3
     run -0 import_tables
     assert_output --regexp 'in/sales-2024-03-01\.csv has changed.*\[file-identity\]$'
