@@ -112,8 +112,8 @@ files() {
 @test "an expiry waits for a locked directory longer than other commands" {
     days 2 a
     nights 1
-    silent strace -o trace -P "$(realpath store/archive)" -e trace=flock -e inject=flock:error=EAGAIN:when=1..260 \
-        esdb-archive delete -q --before @9000 a
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 silent strace -o trace -P "$(realpath store/archive)" \
+        -e trace=flock -e inject=flock:error=EAGAIN:when=1..260 esdb-archive delete -q --before @9000 a
     assert_equal "$(grep -c INJECTED trace)" 260
     assert_equal "$(files)" ''
 }
@@ -166,7 +166,7 @@ files() {
     seq 3000 | esdb-append -q --lines -t T --batch 100 filler
     silent esdb-scavenge -q
     assert_equal "$(esdb-read --all --system --type '$archives-expired' --jq '.data.ranges | length' | xargs)" '100 1'
-    strace -o trace -e trace=/^open esdb-archive delete --before @3000 's*'
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -o trace -e trace=/^open esdb-archive delete --before @3000 's*'
     assert_equal "$(grep -c '\.archive"' trace)" 101
     silent esdb-verify -q
 }
