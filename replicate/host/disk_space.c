@@ -75,8 +75,8 @@ static bool has_space(void *host, size_t len) {
     return rd_has_space(host, len);
 }
 
-/* Returns the size of the frames up to the first one that removes events. If none has events, it returns that of all, because a
- * scavenge also needs barriers, to end a segment. 0: these frames free no space. */
+/* Returns the size of the frames up to the first one for a $meta: stream, which records a removal or a policy. If none has events,
+ * it returns that of all, because a scavenge also needs barriers, to end a segment. 0: these frames free no space. */
 static size_t size_until_removal(const struct rep_frames *frames) {
     struct fmt_frame f;
     struct fmt_event first;
