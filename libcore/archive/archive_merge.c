@@ -88,9 +88,14 @@ static int mark_removal(void *context, const struct es_removal *r, struct esdb_e
     struct es_archived_stream *s = find_stream(context, r->stream);
     (void)err;
     if (s && r->first_epoch_us > 0)
-        es_archived_stream_mark(s, (struct es_landmark){r->first_version, r->first_position, r->first_epoch_us});
+        es_archived_stream_mark(s, ES_LOWER_BOUND,
+                                (struct es_landmark){r->first_version, r->first_position, r->first_epoch_us});
+    if (s && r->added_epoch_us > 0)
+        es_archived_stream_mark(s, ES_LOWER_BOUND,
+                                (struct es_landmark){r->added_version, r->added_position, r->added_epoch_us});
     if (s && r->last_epoch_us > 0)
-        es_archived_stream_mark(s, (struct es_landmark){r->last_version, r->last_position, r->last_epoch_us});
+        es_archived_stream_mark(s, ES_UPPER_BOUND,
+                                (struct es_landmark){r->last_version, r->last_position, r->last_epoch_us});
     return 0;
 }
 
@@ -375,8 +380,10 @@ static void learn(struct es_archive_merge *m, struct es_archived_stream *s, stru
                   const struct es_sifting *x, enum es_archive_owner owner) {
     const struct es_archive_manifest *ends = &x->manifest;
     if (owner == ES_ARCHIVE_OWN) {
-        es_archived_stream_mark(s, (struct es_landmark){ends->from, ends->first_position, ends->first_epoch_us});
-        es_archived_stream_mark(s, (struct es_landmark){ends->to, ends->last_position, ends->last_epoch_us});
+        es_archived_stream_mark(s, ES_BOTH_BOUNDS,
+                                (struct es_landmark){ends->from, ends->first_position, ends->first_epoch_us});
+        es_archived_stream_mark(s, ES_BOTH_BOUNDS,
+                                (struct es_landmark){ends->to, ends->last_position, ends->last_epoch_us});
     }
     if (m->filter->heir) {
         keep_trail(a, &x->trail);

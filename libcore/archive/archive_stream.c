@@ -91,34 +91,40 @@ void es_archived_stream_release(struct es_archived_stream *s) {
         free(s->archives[i].trail);
     }
     es_buffer_release(&s->hidden.erased);
-    es_buffer_release(&s->landmarks);
+    es_buffer_release(&s->lower_bounds);
+    es_buffer_release(&s->upper_bounds);
 }
 
 /* ---- landmarks ---- */
 
-static void narrow(struct es_version_range *r, const struct es_landmark *m, const struct esdb_query *q) {
-    if (m->position < q->from_position || m->epoch_us < q->since_us)
-        r->from = MAX(r->from, m->version + 1);
-    else if (m->position == q->from_position)
-        r->from = MAX(r->from, m->version);
-    const bool is_beyond = m->position > q->to_position || m->epoch_us > q->until_us;
-    if (is_beyond && m->version == 0)
-        r->from = UINT64_MAX;
-    if (is_beyond && m->version > 0)
-        r->to = MIN(r->to, m->version - 1);
-    else if (is_beyond || m->position == q->to_position)
-        r->to = MIN(r->to, m->version);
+/* Excludes the versions that an upper bound shows to precede the query. */
+static void narrow_start(struct es_version_range *r, const struct es_landmark *upper, const struct esdb_query *q) {
+    if (upper->position < q->from_position || upper->epoch_us < q->since_us)
+        r->from = MAX(r->from, upper->version + 1);
+    else if (upper->position == q->from_position)
+        r->from = MAX(r->from, upper->version);
 }
 
-static struct es_landmark *landmarks_of(const struct es_archived_stream *s, size_t *count) {
-    *count = s->landmarks.len / sizeof(struct es_landmark);
-    return (struct es_landmark *)(void *)s->landmarks.at;
+/* Excludes the versions that a lower bound shows to follow the query. */
+static void narrow_end(struct es_version_range *r, const struct es_landmark *lower, const struct esdb_query *q) {
+    const bool is_beyond = lower->position > q->to_position || lower->epoch_us > q->until_us;
+    if (is_beyond && lower->version == 0)
+        r->from = UINT64_MAX;
+    if (is_beyond && lower->version > 0)
+        r->to = MIN(r->to, lower->version - 1);
+    else if (is_beyond || lower->position == q->to_position)
+        r->to = MIN(r->to, lower->version);
+}
+
+static struct es_landmark *landmarks_of(const struct es_buffer *list, size_t *count) {
+    *count = list->len / sizeof(struct es_landmark);
+    return (struct es_landmark *)(void *)list->at;
 }
 
 /* Returns the index of the first landmark that is not before this version. */
-static size_t find_landmark(const struct es_archived_stream *s, uint64_t version) {
+static size_t find_landmark(const struct es_buffer *list, uint64_t version) {
     size_t low = 0, high;
-    const struct es_landmark *marks = landmarks_of(s, &high);
+    const struct es_landmark *marks = landmarks_of(list, &high);
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
         if (marks[middle].version < version)
@@ -129,30 +135,45 @@ static size_t find_landmark(const struct es_archived_stream *s, uint64_t version
     return low;
 }
 
-void es_archived_stream_mark(struct es_archived_stream *s, struct es_landmark m) {
-    const size_t i = find_landmark(s, m.version);
+static void insert_landmark(struct es_buffer *list, struct es_landmark m) {
+    const size_t i = find_landmark(list, m.version);
     size_t count;
-    if (s->is_unbounded || es_buffer_add(&s->landmarks, &m, sizeof m) < 0)
+    if (es_buffer_add(list, &m, sizeof m) < 0)
         return;
-    struct es_landmark *marks = landmarks_of(s, &count);
+    struct es_landmark *marks = landmarks_of(list, &count);
     memmove(&marks[i + 1], &marks[i], (count - 1 - i) * sizeof m);
     marks[i] = m;
-    narrow(&s->wanted, &m, s->q);
+}
+
+void es_archived_stream_mark(struct es_archived_stream *s, enum es_landmark_kind kind, struct es_landmark m) {
+    if (s->is_unbounded)
+        return;
+    if (kind & ES_LOWER_BOUND) {
+        insert_landmark(&s->lower_bounds, m);
+        narrow_end(&s->wanted, &m, s->q);
+    }
+    if (kind & ES_UPPER_BOUND) {
+        insert_landmark(&s->upper_bounds, m);
+        narrow_start(&s->wanted, &m, s->q);
+    }
 }
 
 struct es_version_range es_archived_stream_range(const struct es_archived_stream *s, const struct esdb_query *q) {
     struct es_version_range r = {0, UINT64_MAX};
-    for (ES_EACH(es_landmark, m, s->landmarks))
-        narrow(&r, m, q);
+    for (ES_EACH(es_landmark, m, s->lower_bounds))
+        narrow_end(&r, m, q);
+    for (ES_EACH(es_landmark, m, s->upper_bounds))
+        narrow_start(&r, m, q);
     return r;
 }
 
 /* Returns a rank that no event of the archive precedes. */
 static uint64_t bound_of(const struct es_archived_stream *s, const struct es_listed_archive *a) {
+    const struct es_buffer *list = is_reverse(s) ? &s->upper_bounds : &s->lower_bounds;
     size_t count;
-    const struct es_landmark *marks = landmarks_of(s, &count);
+    const struct es_landmark *marks = landmarks_of(list, &count);
     const uint64_t version = is_reverse(s) ? a->to : a->from;
-    const size_t i = find_landmark(s, version);
+    const size_t i = find_landmark(list, version);
     if (i < count && marks[i].version == version)
         return es_rank(s->q, marks[i].position);
     if (is_reverse(s))

@@ -1,14 +1,16 @@
 /* archive_stream.h: decides which archive of a stream a reader needs next, and how soon.
  *
- * Within a stream and a history, versions, positions and times ascend together. So an event of which all three are known, a
- * *landmark*, bounds the archives on both sides of it. Landmarks come only from the log's records of removals, and from the ends of
- * the store's own archives after they were verified. A manifest alone may choose which archive is opened first, but never lets one
- * be passed over. */
+ * Within a stream and a history, versions, positions and times ascend together. A *landmark* bounds the position and time of one
+ * version. So a lower bound holds for all later versions too, and an upper bound for all earlier ones. The log's records of removals
+ * give only one bound for each of their ends (removals.h). The ends of the store's own archives are exact, once those are verified.
+ * A manifest alone may choose which archive is opened first, but never lets one be passed over. */
 #ifndef ES_ARCHIVE_STREAM_H
 #define ES_ARCHIVE_STREAM_H
 
 #include "libcore/archive/archive_sieve.h"
 #include "libcore/index/tombstones.h"
+
+enum es_landmark_kind { ES_LOWER_BOUND = 1, ES_UPPER_BOUND = 2, ES_BOTH_BOUNDS = ES_LOWER_BOUND | ES_UPPER_BOUND };
 
 struct es_landmark {
     uint64_t version, position, epoch_us;
@@ -32,7 +34,8 @@ struct es_archived_stream {
     struct es_stream_archive *jump; /* where the range seems to begin; it is opened first. NULL: none */
     bool has_searched;              /* for that */
     bool is_unbounded;              /* it takes no landmarks, so all archives are needed at once */
-    struct es_buffer landmarks;     /* by version */
+    struct es_buffer lower_bounds;  /* struct es_landmark, by version */
+    struct es_buffer upper_bounds;  /* likewise */
     struct es_version_range wanted; /* the range of the query, as far as is known; from > to: empty */
     int64_t dates_ahead;            /* the sum over the trails of its archives so far */
 };
@@ -47,7 +50,7 @@ int es_archived_stream_init(struct es_archived_stream *s, esdb *db, struct esdb_
 void es_archived_stream_release(struct es_archived_stream *s);
 
 /* Without memory it is left out, which only costs time. */
-void es_archived_stream_mark(struct es_archived_stream *s, struct es_landmark m);
+void es_archived_stream_mark(struct es_archived_stream *s, enum es_landmark_kind kind, struct es_landmark m);
 
 /* Finds a rank that no event of the remaining archives precedes. False: none remains. */
 bool es_archived_stream_bound(struct es_archived_stream *s, uint64_t *rank);

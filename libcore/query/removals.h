@@ -1,6 +1,9 @@
 /* removals.h: what retention has removed. Compaction leaves no trace of truncated events, so the metadata of the
  * "$stream-truncated" event records where they were, and whether they were archived. This lets readers notice that
- * they missed events, or that an archive is missing. FORMAT.md section 6. */
+ * they missed events, or that an archive is missing. FORMAT.md section 6.
+ *
+ * The positions and times of a record are bounds: none of its events precedes the first ones or follows the last ones. A restore
+ * cuts records whose events are gone, so in a restored store the bounds can be far from the events, and overlap those of other records. */
 #ifndef ES_QUERY_REMOVALS_H
 #define ES_QUERY_REMOVALS_H
 

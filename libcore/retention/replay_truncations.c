@@ -136,6 +136,20 @@ static void narrow_by_placeholder(struct stream *s, const struct esdb_event *e) 
     s->placeholder_before = es_tombstones_in_ranges(erased, before) ? 0 : before + 1;
 }
 
+/* A bound decides in one direction only, unless it is exact, as in a source that was never restored. But a lower bound is always
+ * the position of some event of the stream, so it shows whether the stream had begun. */
+static void narrow_by_removal(struct stream *s, const struct es_removal *r) {
+    const bool is_exact = !s->x->from->settings.restored;
+    const bool begins_before = precedes_cut(s->x, r->first_position, r->first_epoch_us);
+    const bool ends_before = precedes_cut(s->x, r->last_position, r->last_epoch_us);
+    if (ends_before || is_exact)
+        narrow(&s->length, r->last_version, ends_before);
+    if (r->first_epoch_us != 0)
+        narrow(&s->length, begins_before && !is_exact ? 0 : r->first_version, begins_before);
+    if (r->added_epoch_us != 0) /* no restore writes this one */
+        narrow(&s->length, r->added_version, precedes_cut(s->x, r->added_position, r->added_epoch_us));
+}
+
 static int narrow_by_record(void *context, const struct esdb_event *e) {
     struct stream *s = context;
     const struct es_truncation_replay *x = s->x;
@@ -146,13 +160,8 @@ static int narrow_by_record(void *context, const struct esdb_event *e) {
         narrow(&s->length, erased.version, true);
     else if (erased.epoch_us != 0 && erased.epoch_us != x->last_epoch_us)
         narrow(&s->length, erased.version, erased.epoch_us < x->last_epoch_us && erased.epoch_us <= x->until_us);
-    if (!es_removal_read(e, &r))
-        return 0;
-    narrow(&s->length, r.last_version, precedes_cut(x, r.last_position, r.last_epoch_us));
-    if (r.first_epoch_us != 0)
-        narrow(&s->length, r.first_version, precedes_cut(x, r.first_position, r.first_epoch_us));
-    if (r.added_epoch_us != 0)
-        narrow(&s->length, r.added_version, precedes_cut(x, r.added_position, r.added_epoch_us));
+    if (es_removal_read(e, &r))
+        narrow_by_removal(s, &r);
     return 0;
 }
 
@@ -177,7 +186,8 @@ static int estimate_length(struct stream *s, uint64_t truncated_later) {
     s->length = known_length(&s->x->lengths, fmt_checksum(s->name.at, s->name.len));
     s->length.at_least = MAX(s->length.at_least, s->then.first_version);
     narrow(&s->length, truncated_later, false); /* the new log would have that version */
-    if (es_stream_trace(s->x->from, s->name, truncated_later - 1, &newest, NULL) == 0)
+    /* The same goes for an event that the source still has. A placeholder does not count, since it follows its event. */
+    if (es_event_identity(s->x->from, s->name, truncated_later - 1, &newest, NULL) == 0)
         narrow(&s->length, truncated_later - 1, false);
     int rc = es_each_event(s->x->from, &q, narrow_by_record, s, s->err);
     s->length.at_most = s->x->has_holes ? MAX(s->length.at_most, s->length.at_least) : s->length.at_least;
@@ -210,7 +220,7 @@ static uint64_t undivided_before(const struct stream *s) {
     return s->parts.len > 0 ? parts[s->parts.len / sizeof *parts - 1].first_version : s->gone_before;
 }
 
-/* Adds what a removal has of the undivided versions. Its positions and times become bounds where it is cut. */
+/* Adds what a removal has of the undivided versions. Its positions and times still bound them. */
 static int add_part(struct stream *s, struct es_removal r) {
     const uint64_t before = undivided_before(s);
     struct es_event_trace next;

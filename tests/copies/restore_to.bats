@@ -354,3 +354,39 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     barrier=$(esdb-dump --json s/log/0000000000000001.log | jq 'select(.kind == "barrier") | .clock_us')
     assert [ "$(esdb-read a --jq .epoch_us)" -ge "$barrier" ]
 }
+
+@test "after many nights, a store that is restored to any of them reads its archives whole and in order" {
+    local night
+    for night in {1..12}; do
+        seq -f '%0200.0f' 200 | esdb-append -q --lines -t Line --batch 10 web
+        mark
+        esdb-read --all --with-archive --jq .position >"night$night"
+        seq 20 | esdb-append -q --lines -t Line web
+        remove --keep 30 --archive web
+    done
+    for night in {1..12}; do
+        rm -rf r
+        restore 0 --to "pos:$(tail -n 1 "night$night")" s
+        esdb-read --all --with-archive --strict --jq .position >forwards
+        cmp forwards "night$night"
+        esdb-read --all --with-archive --strict --reverse --jq .position >backwards
+        tac backwards | cmp - "night$night"
+    done
+}
+
+@test "a second restore keeps the last event of a record that the first one has cut" {
+    add a 1 2 3 4
+    mark
+    local earlier=$point
+    add filler 1 2 3
+    mark
+    add a 5
+    add filler 4 5 6
+    remove --archive --before-version 5 a
+    restore 0 --to "$point" s
+    mv r s2
+    mv s2/archive far
+    run -9 esdb-backup restore -q --to "$earlier" s2 r # the backup lacks the archive
+    export ESDB_STORE=$PWD/r
+    assert_shows a '1 2 3 4' --with-archive=far
+}

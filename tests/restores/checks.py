@@ -5,6 +5,7 @@ from __future__ import annotations
 import glob
 import json
 import os
+import random
 import re
 import subprocess
 from collections.abc import Iterable
@@ -55,6 +56,25 @@ def compare(world: World, what: str, shown: Iterable[Event], wanted: set[Event],
         raise world.diverged(f'{what} shows events that it should not', names(extra))
 
 
+def check_ranges(world: World, what: str, option: str, whole: list[Event], status: int) -> None:
+    """In both directions, a range gives its part of the whole read, in order. It lacks nothing unless the whole does."""
+    if not whole:
+        return
+    first, last = sorted(random.Random(world.store.end).choices(whole, k=2))
+    ranges = {(): whole,
+              ('--from', str(first.position), '--to', str(last.position)): [e for e in whole if first <= e <= last],
+              ('--since', str(first.epoch_us), '--until', str(last.epoch_us)):
+              [e for e in whole if first.epoch_us <= e.epoch_us <= last.epoch_us]}
+    for bounds, events in ranges.items():
+        for direction, wanted in (((), events), (('--reverse',), events[::-1])):
+            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position')
+            world.require(result, f'{what} and a range', 0, status)
+            positions = [json.loads(line)['position'] for line in result.out.splitlines()]
+            if positions != [e.position for e in wanted]:
+                raise world.diverged(f'{what} and a range or in reverse gives other events',
+                                     f'{positions} instead of {[e.position for e in wanted]}')
+
+
 def check_archives(world: World, after: str) -> None:
     """A reader gets the events of the log and of the place that it names, and status 9 if other places have more."""
     store = world.store
@@ -62,11 +82,13 @@ def check_archives(world: World, after: str) -> None:
         is_default = place == OWN and set(store.places_by_policy().values()) <= {OWN}
         if place == OWN and not is_default and not store.in_archives(OWN):
             continue
-        result = world.ask('esdb-read', '*', '$link:*', '--with-archive' if is_default else f'--with-archive={place}', *FIELDS)
+        option = '--with-archive' if is_default else f'--with-archive={place}'
+        result = world.ask('esdb-read', '*', '$link:*', option, *FIELDS)
         what = f'after {after}, reading with {"own" if place == OWN else "outside"} archives'
         world.require(result, what, 0, 4, 9)
         shown = parse(world, result).events
         compare(world, what, shown, set(store.visible()) | store.in_archives(place), (e for e in store.spare if not store.is_erased(e)))
+        check_ranges(world, what, option, shown, result.status)
         elsewhere = store.in_archives() - set(shown)
         if elsewhere and result.status != 9:
             world.complain('a reader is not told of archived events in another place', names(elsewhere))

@@ -11,7 +11,7 @@ from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, 
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
-           'set archive': 1.5}
+           'set archive': 1.5, 'go back': 1}
 
 
 class Chooser:
@@ -94,6 +94,18 @@ class Chooser:
         yield from (self.append(STREAMS[0]), RunLink(self.next()), self.scavenge(STREAMS[0]), self.backup('b1'), self.erase())
         yield Restore(self.next(), 'b1', '', 0, 0, True)
 
+    def go_back(self) -> Iterator[Step]:
+        """After enough nights for a summary, the store is restored to one of them, and from there to an earlier one."""
+        stream, archive = self.random.choice(STREAMS), self.random.choice([a for a in self.archives if a])
+        other, keep = self.random.choice([s for s in STREAMS if s != stream]), self.random.choice((0, 1, 1))
+        points = []
+        for _ in range(self.random.randint(10, 13)):
+            yield from (self.append(stream, 33000), self.append(stream, 33000), self.append(other, 0))
+            points.append(self.number)
+            yield from (self.append(stream, 0), Scavenge(self.next(), stream, keep, archive, True))
+        for point in sorted(self.random.sample(points[-6:], 2), reverse=True):
+            yield Restore(self.next(), 's', self.random.choice(('position', 'time')), point, 0, False)
+
     def some_steps(self) -> Iterator[Step]:
         match self.random.choices(list(self.weights), list(self.weights.values()))[0]:
             case 'append': yield self.append()
@@ -114,6 +126,7 @@ class Chooser:
             case 'mislay': yield MislayArchive(self.next(), self.random.randrange(1000))
             case 'inspect': yield Inspect(self.next())
             case 'erase again': yield from self.erase_again()
+            case 'go back': yield from self.go_back()
             case 'roll back': yield from self.roll_back()
 
 
