@@ -180,6 +180,16 @@ int es_lock_sync(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
+int es_lock_sync_untimed(esdb *db, struct esdb_error *err) {
+    assert(!db->holds_sync);
+    bool next = false;
+    int rc = -EAGAIN;
+    while (rc == -EAGAIN)
+        rc = try_or_sleep(db, ES_LOCK_SYNC, db->head ? &db->head->wake : NULL, &next, LOCK_SLICE_MS);
+    db->holds_sync = rc == 0;
+    return rc < 0 ? es_fail(err, rc, "%s/lock", db->path) : 0;
+}
+
 int es_lock_compaction(esdb *db, struct esdb_error *err) {
     int rc = wait_for(db, ES_LOCK_COMPACTION, NULL, NULL, "the compaction lock is busy", NULL, err);
     if (rc == 0 && (rc = es_check_place(db, err)) < 0)

@@ -27,6 +27,10 @@ int es_try_lock_sync(esdb *db);
 /* Waits for the sync lock as es_lock_append does. */
 int es_lock_sync(esdb *db, struct esdb_error *err);
 
+/* Waits for the sync lock without a time-out, for a node's work that cannot be refused. The holder only waits for the
+ * disk, which the caller is about to do as well. */
+int es_lock_sync_untimed(esdb *db, struct esdb_error *err);
+
 /* Waits for the compaction lock, which must be taken before the others. */
 int es_lock_compaction(esdb *db, struct esdb_error *err);
 void es_unlock_compaction(esdb *db);

@@ -24,8 +24,13 @@ int es_poison(esdb *db, const char *what, int code, struct esdb_error *err) {
 }
 
 int es_write_failed(esdb *db, const char *what, int code, struct esdb_error *err) {
-    static const int harmless[] = {ENOSPC, EDQUOT, EFBIG, EMFILE, ENFILE, ENOMEM, EACCES, EPERM, EROFS};
-    bool lost = true; /* the disk may contain something other than what was written */
+    static const int harmless[] = {
+        ENOSPC, EDQUOT, EFBIG,  EMFILE,  ENFILE, ENOMEM, /* a resource is used up */
+        EACCES, EPERM,  EROFS,                           /* writing is not allowed */
+        EAGAIN, EBUSY,  ENOLCK,                          /* a file is in use, or cannot be locked */
+        ENOENT, EEXIST, EISDIR, ENOTDIR, ELOOP,  EXDEV,  /* a name cannot be used */
+    };
+    bool lost = code > ESDB_EUSAGE; /* only a system call can leave something on disk other than what was written */
     for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
         lost = lost && code != -harmless[i];
     if (!lost)

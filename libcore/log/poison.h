@@ -4,8 +4,8 @@
 
 #include "libcore/files/handle.h"
 
-/* Handles a failed write to the log: poisons the store, unless the error is harmless, such as a full disk. Returns the
- * code to pass on. */
+/* Handles a failed write to the log: poisons the store if the error leaves in doubt what the disk contains. A refusal,
+ * such as a full disk, does not, nor does any of the library's own codes. Returns the code to pass on. */
 int es_write_failed(esdb *db, const char *what, int code, struct esdb_error *err);
 
 /* Records an I/O error for all processes: the poison file, the word in the head page, a wake-up. Returns

@@ -201,7 +201,7 @@ static int fill_ring(void *context, const struct fmt_frame *f, const unsigned ch
 
 /* Makes the whole log durable: everything that raft counts as stored must be. */
 int es_replica_sync_all(struct es_replica *r, struct esdb_error *err) {
-    int rc = es_lock_sync(r->db, err);
+    int rc = es_lock_sync_untimed(r->db, err);
     if (rc < 0)
         return rc;
     rc = es_lead(r->db, NULL, err);
@@ -320,11 +320,11 @@ uint64_t es_replica_committed(const struct es_replica *r) {
 
 /* ---- writing ---- */
 
-/* Opens the segment for the next frame; creates it if necessary. */
-static int open_segment(struct es_replica *r, struct esdb_error *err) {
+/* Creates the next segment if the last frame has ended one. That needs the sync lock, which `lock` takes. */
+static int begin_segment(struct es_replica *r, int (*lock)(esdb *, struct esdb_error *), struct esdb_error *err) {
     if (!r->tail.rolled)
-        return es_active_open(r->db, r->tail.mark.segment, err);
-    int rc = es_lock_sync(r->db, err);
+        return 0;
+    int rc = lock(r->db, err);
     if (rc < 0)
         return rc;
     rc = es_next_segment(r->db, &r->tail, err);
@@ -332,10 +332,22 @@ static int open_segment(struct es_replica *r, struct esdb_error *err) {
     return rc;
 }
 
+/* Gives a time-out a code of its own, because other causes of ESDB_EUNAVAILABLE do not pass by themselves. */
+static int lock_sync_unless_busy(esdb *db, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    int rc = es_lock_sync(db, &why);
+    if (rc == ESDB_EUNAVAILABLE)
+        return es_fail(err, -EAGAIN, "%s: the log is still being synced", db->path);
+    return es_pass_on(err, rc, &why);
+}
+
 int es_replica_reserve(struct es_replica *r, size_t len, struct esdb_error *err) {
-    int rc = open_segment(r, err);
+    int rc = begin_segment(r, lock_sync_unless_busy, err);
     if (rc == 0)
-        rc = es_active_allocate(r->db, r->tail.mark.end_offset + len);
+        rc = es_active_open(r->db, r->tail.mark.segment, err);
+    if (rc < 0)
+        return rc;
+    rc = es_active_allocate(r->db, r->tail.mark.end_offset + len);
     return rc < 0 ? es_write_failed(r->db, "allocating space for the log", rc, err) : 0;
 }
 
@@ -343,7 +355,7 @@ int es_replica_prepare(struct es_replica *r, esdb_batch *b, unsigned flags, uint
                        size_t *len, struct esdb_receipt *receipt, struct esdb_error *err) {
     struct fmt_frame f;
     r->prepared = NULL;
-    int rc = r->tail.rolled ? open_segment(r, err) : 0;
+    int rc = begin_segment(r, es_lock_sync, err);
     if (rc == 0)
         rc = es_prepare_frame(r->db, b, flags, &r->tail, term, &f, receipt, err);
     if (rc != 0)
@@ -397,7 +409,9 @@ int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t l
     if (wrong)
         return es_fail(err, ESDB_ECORRUPT, "%s: frame %llu: %s", r->db->path, (unsigned long long)t->mark.index + 1,
                        wrong);
-    int rc = es_replica_reserve(r, len, err);
+    int rc = begin_segment(r, es_lock_sync_untimed, err);
+    if (rc == 0)
+        rc = es_replica_reserve(r, len, err);
     if (rc < 0)
         return rc;
     if (f.kind == FMT_FRAME_EVENTS && !b)
@@ -536,7 +550,7 @@ int es_replica_cut(struct es_replica *r, uint64_t index, struct esdb_error *err)
     r->state.cut = index; /* an incomplete truncation looks like damage: old frames prove others that are gone */
     int rc = es_replica_save(r, err);
     if (rc == 0)
-        rc = es_lock_sync(r->db, err);
+        rc = es_lock_sync_untimed(r->db, err);
     if (rc < 0)
         return rc;
     forget(r);

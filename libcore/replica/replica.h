@@ -49,7 +49,11 @@ int es_replica_check(struct es_replica *r, uint64_t first, struct esdb_error *er
 
 /* ---- writing ---- */
 
-/* Allocates space for `len` bytes of frames. -ENOSPC and similar errors: nothing was done, try again later. */
+/* Only es_replica_reserve and es_replica_prepare give up on a slow sync. The other functions carry out what raft has
+ * decided already, so they wait for it. */
+
+/* Allocates space for `len` bytes of frames. -ENOSPC and similar errors, or -EAGAIN if a sync holds up the next segment:
+ * nothing was done, try again later. */
 int es_replica_reserve(struct es_replica *r, size_t len, struct esdb_error *err);
 
 /* Builds a frame of this node as the leader, for the next index: es_prepare_frame. The batch must stay until the frame

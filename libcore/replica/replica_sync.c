@@ -46,7 +46,7 @@ void es_replica_syncer_close_replaced(struct es_replica_syncer *s, unsigned turn
 }
 
 int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_error *err) {
-    int rc = es_lock_sync(s->db, err);
+    int rc = es_lock_sync_untimed(s->db, err);
     if (rc < 0)
         return rc;
     if ((rc = es_check_place(s->db, err)) < 0) { /* frames written there would be lost */

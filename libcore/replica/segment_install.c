@@ -24,8 +24,6 @@
 #include "libcore/replica/replica_internal.h"
 #include "libcore/replica/segment_check.h"
 
-#define LOCK_TIMEOUT_MS 60000 /* a sync of this node may be in progress */
-
 void es_replica_lacks(struct es_replica *r, uint64_t *segment, struct es_part_begin *out) {
     struct es_replica_frame f = {0};
     *out = (struct es_part_begin){0};
@@ -125,7 +123,7 @@ static int map_part(struct es_replica *r, int folder, const struct es_fetched_pa
 static int move_tail(struct es_replica *r, const struct es_fetched_part *p, struct esdb_error *err) {
     esdb *db = r->db;
     uint64_t before = r->tail.mark.segment;
-    int rc = es_lock_sync(db, err);
+    int rc = es_lock_sync_untimed(db, err);
     if (rc < 0)
         return rc;
     if (before < p->segment && es_active_open(db, before, NULL) == 0)
@@ -182,7 +180,7 @@ static int replace_begun(struct es_replica *r, const struct es_fetched_part *p, 
                        "%s: the log has grown while segments were fetched; start esdb-raftd again", db->path);
     int rc = es_segment_get(db, p->segment, &seg, err);
     if (rc == 0)
-        rc = es_lock_sync(db, err);
+        rc = es_lock_sync_untimed(db, err);
     if (rc < 0)
         return rc;
     const struct fmt_mark start = es_mark_after(seg, 0);
@@ -244,9 +242,8 @@ static int adopt_part(struct es_replica *r, int folder, const struct es_fetched_
 
 int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, size_t count, struct esdb_error *err) {
     uint64_t decision = 0;
-    int folder = es_part_folder(r->db, err), timeout_before = r->db->lock_timeout_ms;
+    int folder = es_part_folder(r->db, err);
     int rc = folder < 0 ? folder : 0;
-    esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct es_fetched_part *p = &parts[i];
         bool whole = is_taken_whole(r, p);
@@ -264,7 +261,6 @@ int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, 
         if (rc == 0)
             rc = es_replica_save(r, err);
     }
-    esdb_set_lock_timeout(r->db, timeout_before);
     es_close(&folder);
     if (rc == 0)
         es_part_remove_all(r->db);

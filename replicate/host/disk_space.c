@@ -1,7 +1,7 @@
 /* disk_space.c: handling a full disk. Nothing is accepted without space for it: a leader hands over or rejects
  * clients, and a follower ignores frames (full_disk.c), unless it can make room for those of a scavenge. Space is reserved for what
- * raft itself writes when a node becomes leader; a node without even that does not stand for election. Any other error stops the
- * node. */
+ * raft itself writes when a node becomes leader; a node without even that does not stand for election. Frames are also put off
+ * while a slow sync holds up the next segment. Any other error stops the node. */
 #include <errno.h>
 
 #include "format/event.h"
@@ -36,15 +36,14 @@ void rd_look_for_space(struct rd_host *host) {
 
 bool rd_has_space(struct rd_host *host, size_t len) {
     struct esdb_error err = {0};
-    bool is_syncing = rd_is_syncing(host); /* the next segment cannot be created before that has ended */
-    if ((host->disk.hangs && !host->leads) || (host->disk.stalled && rd_log_ends_segment(host->log)))
+    if ((host->disk.hangs && !host->leads) || (rd_sync_is_overdue(host) && rd_log_ends_segment(host->log)))
         return false;
     int rc = rd_log_reserve(host->log, len + RESERVED, &err);
     if (rc == 0 || rd_is_full(rc)) {
         note(host, rc != 0, len + RESERVED);
         return rc == 0;
     }
-    if (rc != ESDB_EUNAVAILABLE || !is_syncing)
+    if (rc != -EAGAIN)
         rd_stop_with(host, rc, &err);
     return false;
 }

@@ -56,11 +56,14 @@ static uint64_t waited_ms(const struct rd_disk_watch *w) {
     return sync > probe ? sync : probe;
 }
 
+bool rd_sync_is_overdue(const struct rd_host *host) {
+    return waited_ms(&host->disk) >= STALL_MS;
+}
+
 void rd_note_stall(struct rd_host *host) {
     struct rd_disk_watch *w = &host->disk;
-    uint64_t waited = waited_ms(w);
-    w->hangs = waited >= host->config->disk_timeout_ms;
-    bool stalled = w->hangs || waited >= STALL_MS;
+    w->hangs = waited_ms(w) >= host->config->disk_timeout_ms;
+    bool stalled = w->hangs || rd_sync_is_overdue(host);
     if (stalled == w->stalled || host->stopping)
         return;
     w->stalled = stalled;

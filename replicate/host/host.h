@@ -143,6 +143,8 @@ void rd_disk_watch_tick(struct rd_host *host);
 /* Tells the driver if a stall has begun or ended. Call it before any event that may change the term. */
 void rd_note_stall(struct rd_host *host);
 bool rd_is_syncing(const struct rd_host *host); /* the log */
+/* Returns whether the disk is stalled right now. disk.stalled does not change within a burst of messages. */
+bool rd_sync_is_overdue(const struct rd_host *host);
 /* Returns why the disk makes this node unfit to lead: "this node's disk hangs". NULL: it does not. */
 const char *rd_disk_trouble(const struct rd_host *host);
 /* Returns whether the disk has room and has recently confirmed a write, as that of a successor must. */

@@ -491,7 +491,7 @@ static void delete_indexes(struct rd_log *l, size_t len) {
         return;
     if (es_segment_list(db, &names, &count, NULL) == 0) {
         for (size_t i = 0; i + 1 < count; i++)
-            if (es_index_delete(db, names[i]) && rd_log_reserve(l, len, NULL) == 0)
+            if (es_index_delete(db, names[i]) && !es_is_full(rd_log_reserve(l, len, NULL)))
                 break;
         free(names);
     }
@@ -514,7 +514,7 @@ static int append_made(struct rd_log *l, const struct rep_entry *e, struct esdb_
     int rc = rd_log_reserve(l, len, &why);
     if (rc == -ENOSPC || rc == -EDQUOT)
         delete_indexes(l, len);
-    else if (rc < 0)
+    else if (rc < 0 && rc != -EAGAIN) /* the append waits for a slow sync */
         return es_pass_on(err, rc, &why);
     return es_replica_append_made(l->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, err);
 }

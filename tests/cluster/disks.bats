@@ -81,6 +81,54 @@ three_nodes() {
     esdb-verify -q -S a
 }
 
+# Another process holds the sync lock of node $1 until release_syncs, as it would during a slow sync.
+hold_sync_lock() {
+    python3 -c 'import fcntl, signal, sys
+lock = open(sys.argv[1], "r+")
+fcntl.lockf(lock, fcntl.LOCK_EX, 1, 1)
+open("locked", "w").close()
+signal.pause()' "$1/lock" 3>&- 4>&- &
+    holder=$!
+    wait_for 30 test -e locked
+}
+
+three_nodes_with_small_segments() {
+    new_store a --segment-size 64K
+    cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
+    three_nodes
+}
+
+fill_segments() {
+    seq -f '%01000.0f' 300 | esdb-append -S a -q --timeout 30s --lines -t Line --batch 50 lines
+}
+
+# assert_resumes NODE: the node gets all events of fill_segments once its disk is back, without a restart or a repair.
+assert_resumes() {
+    assert_not_exists "$1/poison"
+    release_syncs
+    wait_for 30 healthy "$1"
+    assert_equal "$(esdb-read -S "$1" --consistent --count lines)" 300
+    esdb-verify -q -S "$1"
+}
+
+@test "a follower whose sync is slow at the end of a segment resumes by itself" {
+    extra='disk_timeout: 1s'
+    three_nodes_with_small_segments
+    hold_sync_lock c
+    fill_segments
+    wait_for 30 found a disk_hangs c
+    assert_resumes c
+}
+
+@test "a leader that waits for the sync lock for longer than a lock's time-out resumes by itself" {
+    extra='disk_timeout: 6s' # a lock's time-out is 5s
+    three_nodes_with_small_segments
+    hold_sync_lock a
+    fill_segments
+    wait_for 30 found b disk_hangs a
+    assert_resumes a
+}
+
 @test "an idle node finds out that its disk hangs, and is not chosen as a successor" {
     extra='disk_timeout: 1s'
     three_nodes

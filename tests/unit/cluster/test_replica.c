@@ -1,7 +1,12 @@
-/* The log of a node whose segments another process rewrites. */
+/* The log of a node whose segments another process rewrites, or whose sync lock it holds. */
+#include <errno.h>
+#include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcore/log/lock.h"
+#include "libcore/log/poison.h"
+#include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 #include "tests/unit/store_fixture.h"
 
@@ -172,12 +177,73 @@ static void a_segment_with_a_hole_is_committed_even_if_that_was_not_saved(void *
     node_close(&n);
 }
 
+/* Opens a node whose last frame ends a segment, and whose waits for a lock time out at once. Returns another handle, which
+ * holds the sync lock. */
+static esdb *node_open_during_sync(struct node *n) {
+    node_open(n, 10, TEST_SMALL_SEGMENT);
+    assert_int_equal(es_replica_append_made(n->r, FMT_FRAME_BARRIER, FMT_FRAME_ROLLS, 1, NULL, 0, NULL), 0);
+    esdb_set_lock_timeout(es_replica_db(n->r), 0);
+    n->s.db = test_open(n->s.path, ESDB_APPEND);
+    assert_int_equal(es_try_lock_sync(n->s.db), 0);
+    return n->s.db;
+}
+
+static void space_is_refused_during_a_slow_sync_and_granted_after_it(void **state) {
+    (void)state;
+    struct node n;
+    esdb *syncing = node_open_during_sync(&n);
+    assert_int_equal(es_replica_reserve(n.r, 100, NULL), -EAGAIN);
+    assert_int_equal(es_check_poison(syncing, NULL), 0);
+    es_unlock_sync(syncing);
+    assert_int_equal(es_replica_reserve(n.r, 100, NULL), 0);
+    node_close(&n);
+}
+
+static void *end_slow_sync(void *db) {
+    es_sleep_ms(200); /* sleep: the duration of the sync */
+    es_unlock_sync(db);
+    return NULL;
+}
+
+static void appending_and_truncating_wait_for_a_slow_sync(void **state) {
+    (void)state;
+    for (int truncates = 0; truncates < 2; truncates++) {
+        struct node n;
+        pthread_t thread;
+        assert_int_equal(pthread_create(&thread, NULL, end_slow_sync, node_open_during_sync(&n)), 0);
+        const uint64_t last = es_replica_last(n.r);
+        const int rc = truncates ? es_replica_cut(n.r, last, NULL)
+                                 : es_replica_append_made(n.r, FMT_FRAME_BARRIER, 0, 1, NULL, 0, NULL);
+        pthread_join(thread, NULL);
+        assert_int_equal(rc, 0);
+        assert_int_equal(es_replica_last(n.r), truncates ? last - 1 : last + 1);
+        node_close(&n);
+    }
+}
+
+static void an_io_error_poisons_but_a_refusal_does_not(void **state) {
+    (void)state;
+    static const int refusals[] = {ESDB_EUNAVAILABLE, ESDB_EUSAGE, ESDB_EDENIED, -EAGAIN, -ENOLCK, -ENOENT, -EISDIR};
+    struct node n;
+    node_open(&n, 10, TEST_SMALL_SEGMENT);
+    esdb *db = es_replica_db(n.r);
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
+        assert_int_equal(es_write_failed(db, "writing", refusals[i], NULL), refusals[i]);
+    assert_int_equal(es_check_poison(db, NULL), 0);
+    assert_int_equal(es_write_failed(db, "writing", -EIO, NULL), ESDB_EPOISONED);
+    assert_int_equal(es_check_poison(db, NULL), ESDB_EPOISONED);
+    node_close(&n);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(after_compaction_and_truncation_frames_are_found_where_they_are_now),
         cmocka_unit_test(removed_frames_are_not_sent_once_replaced_files_are_closed),
         cmocka_unit_test(a_node_opens_when_its_oldest_remembered_frame_is_inside_a_hole),
         cmocka_unit_test(a_segment_with_a_hole_is_committed_even_if_that_was_not_saved),
+        cmocka_unit_test(space_is_refused_during_a_slow_sync_and_granted_after_it),
+        cmocka_unit_test(appending_and_truncating_wait_for_a_slow_sync),
+        cmocka_unit_test(an_io_error_poisons_but_a_refusal_does_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
