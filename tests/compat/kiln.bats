@@ -9,12 +9,6 @@ setup() {
     copy_released 0.5.0 kiln kiln.answers kiln-logs
 }
 
-# assert_numbers FIRST LAST STREAM [OPTION...]: the field n of its events counts from FIRST to LAST.
-assert_numbers() {
-    run -0 esdb-read "${@:3}" --jq .data.n
-    assert_output "$(seq "$1" "$2")"
-}
-
 # bats test_tags=quick
 @test "0.5.0: its store with a size limit gives the same answers, also with new indexes" {
     answers kiln | diff kiln.answers -

@@ -5,6 +5,11 @@
 set -eu
 bin=$(cd "${1:?usage: $0 BIN}" && pwd)
 export PATH=$bin:$PATH ESDB_CONFIG=/dev/null no_proxy='*'
+# Stores record some absolute paths, which must not be those of this machine. So the script runs below a private /mnt.
+if [ "$(dirname "$0")" != /mnt/compat ]; then
+    exec unshare -rm sh -ec 'mount -t tmpfs tmpfs /mnt; mkdir /mnt/compat; mount --bind "$1" /mnt/compat; exec "/mnt/compat/$2" "$3"' \
+        sh "$(dirname "$0")" "$(basename "$0")" "$bin"
+fi
 version=${RELEASE:-$("$bin/esdb" --version)}
 cd "$(dirname "$0")/${version#esdb }" || exit 2
 

@@ -14,3 +14,9 @@ copy_released() {
 answers() {
     "$REPO/tests/compat/answers" "$@"
 }
+
+# assert_numbers FIRST LAST STREAM [OPTION...]: the field n of its events counts from FIRST to LAST.
+assert_numbers() {
+    run -0 esdb-read "${@:3}" --jq .data.n
+    assert_output "$(seq "$1" "$2")"
+}

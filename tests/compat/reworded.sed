@@ -49,6 +49,6 @@ s/replace the subscription's selector and,/replace the subscription's streams an
 s/after the last retry, park the event (default), its whole stream, or stop/what to set aside after the last retry: event (default), stream, or stop to exit/
 s/what to set aside after the last retry: event (default), stream, or stop to exit/after the last retry: event (default), stream, or stop to exit; --name saves it/
 s/the age at which backups and signed checkpoints are too old;/how late backups, scavenges and signed checkpoints may be;/
-s/the smallest number or string at PATH/&; time: the first time/
-s/the largest number or string at PATH/&; time: the last time/
+/time: the first time/!s/the smallest number or string at PATH/&; time: the first time/
+/time: the last time/!s/the largest number or string at PATH/&; time: the last time/
 /^option\tesdb-\(archive\|scavenge\)\t/s|default: STORE/archive$|default: that of esdb-stream set, or STORE/archive|
