@@ -63,7 +63,8 @@ int cmd_archive_delete_old(esdb *db, esdb_archive *a, const struct cmd_archive_r
     if (rc == 0)
         warn_of_needs(db, &x, r->dry_run);
     if (rc == 0 && x.old.len > 0)
-        (void)es_older_nodes(db, warn_of_older_node, NULL, NULL); /* it fails outside a cluster */
+        /* it fails outside a cluster */
+        (void)es_older_nodes(db, ES_PEER_PROTOCOL_1_0, warn_of_older_node, NULL, NULL);
     if (rc == 0 && !r->dry_run) /* --strict must refuse a doubtful time or pattern before anything is deleted */
         rc = es_audience_check(es_audience(), &err);
     if (rc == 0 && !r->dry_run)

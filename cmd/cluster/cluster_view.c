@@ -119,7 +119,8 @@ static void note_older(void *context, struct esdb_text name) {
         struct cluster_own_finding *f = &n->findings[n->finding_count++];
 
         *f = (struct cluster_own_finding){.severity = "notice", .kind = "older_version"};
-        snprintf(f->problem, sizeof f->problem, "runs an older version of esdb-raftd%s", es_older_nodes_danger(s->db));
+        snprintf(f->problem, sizeof f->problem, "runs an older version of esdb-raftd%s",
+                 es_older_nodes_danger(s->db, name));
         snprintf(f->advice, sizeof f->advice,
                  "install this version on %.*s, and restart its esdb-raftd; installing alone restarts nothing",
                  (int)name.len, name.at);
@@ -130,7 +131,7 @@ static int ask_about_all(esdb *db, const char *question, struct cluster_view *ou
     int rc = ask(db, question, out, err);
 
     if (rc == 0) /* the probes are worth showing even if the daemon has stopped since */
-        (void)es_older_nodes(db, note_older, &(struct older_search){db, out}, NULL);
+        (void)es_older_nodes(db, ES_PEER_PROTOCOL_CURRENT, note_older, &(struct older_search){db, out}, NULL);
     return rc;
 }
 

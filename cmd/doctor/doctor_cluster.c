@@ -65,14 +65,16 @@ static void report_older_nodes(struct doctor *d, struct esdb_text result) {
     struct doctor_finding f = {
         DOCTOR_WARNING, .advice = "Install this version there, and restart its esdb-raftd, which the packages do "
                                   "not do. Until then, the cluster does without what that version lacks."};
-    const char *danger = d->db ? es_older_nodes_danger(d->db) : "";
     struct fmt_json_walk nodes;
     struct esdb_text node;
     fmt_json_walk_init(&nodes, fmt_json_get(result, "nodes"));
     while (fmt_json_element(&nodes, &node)) {
-        f.text = cmd_doctor_text("%s runs an older version of esdb-raftd%s", string_of(node, "node"), danger);
-        if (fmt_text_is(fmt_json_get(node, "older_version"), "true"))
-            cmd_doctor_report(d, f);
+        if (!fmt_text_is(fmt_json_get(node, "older_version"), "true"))
+            continue;
+        const char *name = string_of(node, "node");
+        const char *danger = d->db ? es_older_nodes_danger(d->db, fmt_text(name)) : "";
+        f.text = cmd_doctor_text("%s runs an older version of esdb-raftd%s", name, danger);
+        cmd_doctor_report(d, f);
     }
 }
 

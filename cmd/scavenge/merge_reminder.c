@@ -22,5 +22,6 @@ void cmd_remind_of_merging(esdb *db) {
     cmd_message("%zu small segments could be merged into others, but only while every node is connected and none runs "
                 "esdb 0.3 or older; see esdb-cluster check",
                 savings);
-    (void)es_older_nodes(db, name_older_node, NULL, NULL); /* esdb-cluster check reports a daemon that is down */
+    /* esdb-cluster check reports a daemon that is down */
+    (void)es_older_nodes(db, ES_PEER_PROTOCOL_CURRENT, name_older_node, NULL, NULL);
 }

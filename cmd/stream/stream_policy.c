@@ -187,7 +187,7 @@ static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern
         return cmd_report(rc, &err);
     warn_of_broader_limits(r, pattern, p, all);
     if (r->archive && es_is_node(db))
-        (void)es_older_nodes(db, warn_of_older_node, NULL, NULL);
+        (void)es_older_nodes(db, ES_PEER_PROTOCOL_1_0, warn_of_older_node, NULL, NULL);
     print_new(l);
     return 0;
 }

@@ -39,10 +39,11 @@ static void put_member(const struct rd_members *m, const struct rep_server *s, s
     es_put_string(out, "role", rd_member_role(m, s));
     es_put_bool(out, "self", it.self);
     es_put_bool(out, "connected", it.connected);
+    const bool is_older = it.connected && !it.self && rd_net_version(m->net, it.peer) < RD_VERSION_MAX;
     if (it.connected)
-        es_put_bool(out, "older_version", !it.self && rd_net_version(m->net, it.peer) < RD_VERSION_MAX);
-    if (it.self)
-        es_put_number(out, "protocol", RD_VERSION_MAX);
+        es_put_bool(out, "older_version", is_older);
+    if (it.self || is_older) /* any other member may know a later version than the one that it speaks with this node */
+        es_put_number(out, "protocol", it.self ? RD_VERSION_MAX : rd_net_version(m->net, it.peer));
     if (it.has_progress) {
         es_put_number(out, "match", it.match);
         es_put_number(out, "lag", it.lag);

@@ -14,13 +14,14 @@
 #ifndef RD_NET_HANDSHAKE_H
 #define RD_NET_HANDSHAKE_H
 
+#include "libcore/replica/peer_protocol.h"
 #include "replicate/common/node_config.h"
 
 #define RD_VERSION_MIN 1u
 #define RD_VERSION_MEMBERS 2u /* adds the address book, calls and probes of health */
 #define RD_VERSION_UPKEEP 3u  /* adds the messages about disks, clocks, damage and archives */
 #define RD_VERSION_MERGES 4u  /* adds long introductions; the node can fetch, and heal from, merged segments */
-#define RD_VERSION_MAX 6u     /* adds nothing; each release has a number, so that its nodes can tell the older ones */
+#define RD_VERSION_MAX ES_PEER_PROTOCOL_CURRENT
 
 /*   HELLO    0  8 magic "ESDBWIRE"   8 u16 version_min  10 u16 version_max  12 u32 zero
  *           16 32 initiator's identity  48 32 its ephemeral key  80 64 signature

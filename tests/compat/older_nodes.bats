@@ -70,6 +70,24 @@ older_ones() {
     done
 }
 
+@test "a node of 1.0 is named as older, but not as a danger to archives" {
+    with_b_of 1.0.0
+    for node in a b; do
+        run -0 esdb-stream set -S $node --archive "expiring-$node"
+        assert_output ''
+        assert_equal "$(older_ones $node)" b
+        run -0 esdb-cluster check -S $node
+        assert_line 'b runs an older version of esdb-raftd'
+        run esdb-doctor --json -S $node
+        assert_output --partial 'b runs an older version of esdb-raftd"'
+    done
+    events 2 expiring-a | esdb-append -S a -q
+    esdb-scavenge -S a -q --keep 1 --no-require-snapshot expiring-a
+    run -0 esdb-archive -S a delete --before 2200-01-01 expiring-a
+    assert_output --partial expiring-a/0-0.archive
+    refute_output --partial 'older version'
+}
+
 @test "an older node is named when archives expire, and only then" {
     with_b_of 0.4.0
     events 2 expiring | esdb-append -S a -q

@@ -1,0 +1,9 @@
+/* peer_protocol.h: versions of the protocol between nodes (replicate/WIRE.md). Each release has a number of its own, so
+ * that its nodes and tools can tell which nodes are older. */
+#ifndef ES_REPLICA_PEER_PROTOCOL_H
+#define ES_REPLICA_PEER_PROTOCOL_H
+
+#define ES_PEER_PROTOCOL_1_0 6u /* the first release that knows archive policies and the expiry of archives */
+#define ES_PEER_PROTOCOL_CURRENT 7u
+
+#endif
