@@ -1,5 +1,6 @@
 /* directory.c: the files of a key directory.
  *
+ *   .lock                 exists while a writer is at work
  *   live/root-1           the naming key, the old master key during a rotation, and the name of the counter
  *   live/HASH             the key of a subject
  *   destroyed/HASH        its tombstone, an empty file
@@ -21,16 +22,20 @@
 #include <unistd.h>
 
 #include "format/text/hex.h"
+#include "libcore/files/lock_file.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
 
 #define ROOT "root-1" /* another format would have another name */
 #define TEMPORARY "new"
+#define LOCK ".lock"
+#define LOCK_POLL_MS 5
 #define FILE_ROOM 512u
 
 static struct {
     const char *path;
     int live, destroyed, lock;
+    struct es_lock_file lock_file;
     unsigned char master[CRYPT_KEY_SIZE];
     struct {
         unsigned char naming_key[CRYPT_KEY_SIZE];
@@ -45,6 +50,7 @@ static_assert(sizeof dir.root == 96, "as in esdb-crypt(1)");
 
 __attribute__((noreturn)) static void fail(int status, const char *path, const char *why) {
     cmd_message("%s: %s", path, why);
+    es_lock_file_release(&dir.lock_file, dir.lock, LOCK);
     exit(cmd_finish(status));
 }
 
@@ -325,6 +331,12 @@ static void take_lock(void) {
     assert(dir.lock < 0);
     dir.lock = must(es_open_directory(dir.path), dir.path);
     must_errno(flock(dir.lock, LOCK_EX), dir.path);
+    int rc;
+    while ((rc = es_lock_file_take(&dir.lock_file, dir.lock, LOCK, dir.path)) == -EAGAIN)
+        es_sleep_ms(LOCK_POLL_MS);
+    must(rc, path_of(".", LOCK));
+    if (dir.live >= 0) /* another host may have created a key that was missing a moment ago */
+        es_refresh_directory(dir.live);
 }
 
 void cmd_crypt_lock(void) {
@@ -334,6 +346,7 @@ void cmd_crypt_lock(void) {
 
 void cmd_crypt_unlock(void) {
     assert(dir.lock >= 0);
+    es_lock_file_release(&dir.lock_file, dir.lock, LOCK);
     es_close(&dir.lock);
 }
 

@@ -42,6 +42,7 @@
 #include "libcore/base/hash_index.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
+#include "libcore/files/lock_file.h"
 
 #define ES_ARCHIVE_FOLDER "archive" /* in the store */
 #define ES_ARCHIVE_EVENTS "events.jsonl"
@@ -59,6 +60,7 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
+    struct es_lock_file lock;    /* in dir, if writable */
     esdb_archive *next;          /* in db->archives */
     esdb_archive *companion;     /* owned: the rest of a chain (archive_policy.h) */
     esdb_archive *also_searched; /* owned: a further location that cursors, lists and checks for gaps include */
@@ -70,10 +72,10 @@ struct esdb_archive {
     struct esdb_codec codec;               /* of new archives */
     void (*saved)(void *context, struct esdb_text stream_id, const char *key); /* may be NULL */
     void *context;
-    const char *half; /* name of a file while it is written */
     /* Only for the target of a continuous backup, which has other keys and no lock, and whose objects fit in memory. */
     const struct es_command_limits *target;
-    const char *listed; /* keys outside this folder need not be listed; may be NULL */
+    const char *temporary; /* the name of an object while it is written */
+    const char *listed;    /* keys outside this folder need not be listed; may be NULL */
 };
 
 /* The stream of a manifest or an entry. */

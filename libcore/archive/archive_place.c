@@ -1,9 +1,11 @@
 /* archive_place.c: stores archives in a directory or through a command; see archive.h.
  *
- * A file appears in a folder completely or not at all: it is written as ".new", synced and renamed, then the folder is
- * synced. Only one process changes a folder at a time, so an existing ".new" was left by an interrupted one. */
+ * A file appears in a folder completely or not at all: it is written under a name that no other writer uses, synced and
+ * renamed, then the folder is synced. Only the holder of the locks changes a directory, so the temporary files that it
+ * finds are abandoned. If a lock has not reached their writer, removing them only makes that writer's rename fail. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +21,10 @@
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
 #define EXEC "exec:"
 #define RCLONE "esdb-rclone"
-#define PART ".esdb-part" /* after a key: esdb-rclone has not finished uploading that archive */
+#define LOCK ".lock"
+#define TEMPORARY ".new"  /* begins the name of an archive that is being written to a directory */
+#define PART ".esdb-part" /* ends the name of one that esdb-rclone is uploading */
+#define WRITER_DIGITS 16  /* the random hexadecimal digits in both names */
 #define POLL_MS 20        /* interval for retrying the lock */
 
 /* The store's own folder is a file of the store, as far as an error is concerned. Other locations are not. */
@@ -85,12 +90,24 @@ static int open_folder(const esdb_archive *a, bool make) {
     return fd == -ELOOP ? -ENOLINK : fd;
 }
 
+static int try_locks(esdb_archive *a) {
+    const int rc = es_lock_directory(a->dir);
+    return rc < 0 ? rc : es_lock_file_take(&a->lock, a->dir, LOCK, a->where);
+}
+
+static int ignore_key(void *context, const char *key) {
+    (void)context, (void)key;
+    return 0;
+}
+
 /* Locks the folder, because only one process may change archives at a time. */
-static int lock_place(const esdb_archive *a) {
+static int lock_place(esdb_archive *a) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)a->db->lock_timeout_ms;
     int rc;
-    while ((rc = es_lock_directory(a->dir)) == -EAGAIN && es_monotonic_ms() < deadline)
+    while ((rc = try_locks(a)) == -EAGAIN && es_monotonic_ms() < deadline)
         es_sleep_ms(POLL_MS);
+    if (a->lock.was_abandoned) /* a listing removes temporary files, and not every writer makes one */
+        (void)es_archive_keys(a, ignore_key, NULL, NULL);
     return rc;
 }
 
@@ -121,12 +138,15 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
                        "%s: is another user's symbolic link; name the directory: --archive=DIRECTORY", a->where);
     if (a->dir >= 0 && is_of_a_store(a))
         return es_fail(err, ESDB_EUSAGE, "%s: is a directory of a store and cannot hold archives", a->where);
-    int rc = a->dir >= 0 && a->writable ? lock_place(a) : a->dir;
-    if (rc == -EAGAIN) {
-        es_close(&a->dir);
+    if (a->dir < 0)
+        return es_fail_at(err, a->dir, file_in_store(a), 0, "%s", a->where);
+    const int rc = a->writable ? lock_place(a) : 0;
+    if (rc == 0)
+        return 0;
+    es_close(&a->dir);
+    if (rc == -EAGAIN)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is changing these archives", a->where);
-    }
-    return rc < 0 ? es_fail_at(err, rc, file_in_store(a), 0, "%s", a->where) : 0;
+    return fail_here(a, LOCK, rc, err);
 }
 
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {
@@ -148,7 +168,6 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     }
     a->db = db;
     a->own = !where;
-    a->half = ".new";
     a->dir = -1;
     a->writable = flags & ESDB_APPEND;
     if (where && fmt_begins(where, EXEC)) /* the path of a store is never a command */
@@ -183,6 +202,7 @@ int es_archive_make(esdb_archive *a, struct esdb_error *err) {
 }
 
 void es_archive_unlock(esdb_archive *a) {
+    es_lock_file_release(&a->lock, a->dir, LOCK);
     es_close(&a->dir);
 }
 
@@ -199,7 +219,7 @@ void esdb_archive_close(esdb_archive *a) {
         return;
     if (a->writable)
         leave_list(a);
-    es_close(&a->dir);
+    es_archive_unlock(a);
     esdb_archive_close(a->companion);
     esdb_archive_close(a->also_searched);
     es_tar_helper_release(&a->packer);
@@ -321,12 +341,26 @@ int es_archive_make_folders(const esdb_archive *a, const char *path) {
     return open_key_folder(a, path, true, &name);
 }
 
+/* Chooses a name that is free, and that no other writer uses. */
+static int choose_temporary(const esdb_archive *a, int folder, char out[NAME_MAX]) {
+    if (a->target) {
+        snprintf(out, NAME_MAX, "%s", a->temporary);
+        const int rc = es_unlinkat(folder, out); /* left by an interrupted process */
+        return rc == -ENOENT ? 0 : rc;
+    }
+    uint64_t writer = 0;
+    const int rc = es_random(&writer, sizeof writer);
+    snprintf(out, NAME_MAX, TEMPORARY "-%0*" PRIx64, WRITER_DIGITS, writer);
+    return rc;
+}
+
 /* Writes a file into an open folder. */
 static int put_file(const esdb_archive *a, int folder, const char *name, int fd, uint64_t len) {
-    int rc = es_unlinkat(folder, a->half); /* left by an interrupted process */
-    if (rc < 0 && rc != -ENOENT)
+    char temporary[NAME_MAX];
+    int rc = choose_temporary(a, folder, temporary);
+    if (rc < 0)
         return rc;
-    int file = es_openat(folder, a->half, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    int file = es_openat(folder, temporary, O_WRONLY | O_CREAT | O_EXCL, 0600);
     if (file < 0)
         return file;
     es_adopt_file(a->db, file);
@@ -335,7 +369,7 @@ static int put_file(const esdb_archive *a, int folder, const char *name, int fd,
         rc = es_fsync(file);
     es_drop_cache(file); /* so that reading it back reads the disk */
     es_close(&file);
-    return es_replace(folder, -1, a->half, name, ES_SYNC_NAME, rc);
+    return es_replace(folder, -1, temporary, name, ES_SYNC_NAME, rc);
 }
 
 int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struct esdb_error *err) {
@@ -380,7 +414,7 @@ static int remove_file(esdb_archive *a, const char *key, struct esdb_error *err)
     int folder = open_key_folder(a, key, false, &name);
     rc = folder < 0 ? folder : es_unlinkat(folder, name);
     if (rc == 0 && a->target) /* what comes back there is deleted again, so it needs no sync */
-        es_unlinkat(folder, a->half);
+        es_unlinkat(folder, a->temporary);
     else if (rc == 0)
         rc = es_fsync(folder);
     es_close(&folder);
@@ -423,8 +457,32 @@ struct walk {
     char path[FMT_ARCHIVE_KEY_ROOM + 256];
 };
 
+/* Cuts off the hyphen and the random digits at the end of a name. Releases up to 1.0 do not write them. */
+static struct esdb_text without_writer(struct esdb_text name) {
+    if (name.len <= WRITER_DIGITS)
+        return name;
+    const char *digits = name.at + name.len - WRITER_DIGITS;
+    if (digits[-1] == '-' && strspn(digits, "0123456789abcdef") == WRITER_DIGITS)
+        name.len -= 1 + WRITER_DIGITS;
+    return name;
+}
+
+/* A writer removes abandoned files, because they may contain erased events. */
+static void remove_if_temporary(const struct walk *w, const char *name) {
+    if (!w->a->writable || !fmt_text_is(without_writer(fmt_text(name)), TEMPORARY))
+        return;
+    int folder = es_opendirat(w->a->dir, w->path);
+    if (folder >= 0 && es_unlinkat(folder, name) == 0)
+        (void)es_fsync(folder);
+    es_close(&folder);
+}
+
 static int on_file(void *context, const char *name) {
     struct walk *w = context;
+    if (name[0] == '.') {
+        remove_if_temporary(w, name);
+        return 0;
+    }
     char key[sizeof w->path + 256];
     const size_t path_len = strlen(w->path), name_size = strlen(name) + 1;
     if (path_len + 1 + name_size > sizeof key)
@@ -435,15 +493,6 @@ static int on_file(void *context, const char *name) {
     return w->fn(w->context, key);
 }
 
-/* Removes an incomplete file, which may contain erased events. Only one process may change archives at a time, so the
- * file was left by an interrupted one. */
-static void remove_half(const esdb_archive *a, const char *path) {
-    int folder = a->writable ? es_opendirat(a->dir, path) : -1;
-    if (folder >= 0)
-        es_unlinkat(folder, a->half);
-    es_close(&folder);
-}
-
 /* Visits a folder with archives or, if its name ends with '~', one with further folders. */
 static int on_folder(void *context, const char *name) {
     struct walk *w = context;
@@ -452,8 +501,7 @@ static int on_folder(void *context, const char *name) {
         (w->a->listed && strcmp(name, w->a->listed) != 0))
         return 0;
     snprintf(w->path + was, sizeof w->path - was, "%s%s", was ? "/" : "", name);
-    remove_half(w->a, w->path);
-    int rc = es_list_dir(w->a->dir, w->path, name[len - 1] == '~' ? on_folder : on_file, w);
+    int rc = es_list_all(w->a->dir, w->path, name[len - 1] == '~' ? on_folder : on_file, w);
     w->path[was] = '\0';
     return rc == -ENOTDIR || rc == -ENOENT ? 0 : rc; /* not a folder, or removed meanwhile */
 }
@@ -475,8 +523,8 @@ static int remove_if_part(esdb_archive *a, const char *name, struct esdb_error *
     const size_t len = strlen(name);
     if (!a->writable || a->target || len <= FMT_LEN(PART) || strcmp(name + len - FMT_LEN(PART), PART) != 0)
         return 0;
-    if (!fmt_archive_key_parse((struct esdb_text){name, len - FMT_LEN(PART)}, e.stream, &e.stream_len, &e.from,
-                               &e.to) ||
+    const struct esdb_text key = without_writer((struct esdb_text){name, len - FMT_LEN(PART)});
+    if (!fmt_archive_key_parse(key, e.stream, &e.stream_len, &e.from, &e.to) ||
         es_archive_never_had(a->db, ES_ARCHIVE_STREAM(&e)))
         return 0;
     const int rc = run(a, "delete", name, -1, -1, -1, &why);

@@ -131,16 +131,16 @@ int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error 
 struct request {
     esdb_archive place;
     char key[ES_KEY_ROOM];
-    char half[ES_NAME_SIZE]; /* in a directory, the name of an object while it is being written */
+    char temporary[ES_NAME_SIZE]; /* in a directory, the name of an object while it is being written */
     struct esdb_error why;
 };
 
 /* A directory is found by its path each time, so that nothing is written to one that was moved or unmounted. */
 static int begin(struct request *r, const struct es_target *t, const struct es_object *o) {
     *r = (struct request){
-        .place = {.where = (char *)(uintptr_t)t->where, .dir = -1, .half = r->half, .target = &t->limits}};
+        .place = {.where = (char *)(uintptr_t)t->where, .dir = -1, .temporary = r->temporary, .target = &t->limits}};
     es_object_key(o, r->key);
-    snprintf(r->half, sizeof r->half, ".new-%" PRIx64, o->history);
+    snprintf(r->temporary, sizeof r->temporary, ".new-%" PRIx64, o->history);
     if (es_target_is_command(t->where)) {
         r->place.command = strchr(r->place.where, ':') + 1;
         return 0;

@@ -67,6 +67,7 @@ static int split(struct es_new_directory *n, const char *path, struct esdb_error
     snprintf(n->new_name, sizeof n->new_name, ".%.*s.esdb-new", (int)name_len, path + base);
     snprintf(n->old_name, sizeof n->old_name, ".%.*s.esdb-old", (int)name_len, path + base);
     snprintf(n->next_name, sizeof n->next_name, ".%.*s.esdb-next", (int)name_len, path + base);
+    snprintf(n->lock_name, sizeof n->lock_name, ".%.*s.esdb-lock", (int)name_len, path + base);
     size_t room = base + name_len + sizeof "..esdb-new" + 2;
     n->temporary = malloc(room);
     if (!n->temporary)
@@ -121,6 +122,17 @@ static bool same_directory(int parent, const char *name, int fd) {
     return es_fstatat(parent, name, &a) == 0 && es_fstat(fd, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
+static int fail_busy(const struct es_new_directory *n, struct esdb_error *err) {
+    return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing it", n->path);
+}
+
+static int lock_names(struct es_new_directory *n, struct esdb_error *err) {
+    const int rc = es_lock_file_take(&n->lock, n->parent, n->lock_name, n->path);
+    if (rc == -EAGAIN)
+        return fail_busy(n, err);
+    return rc < 0 ? es_fail(err, rc, "%s: locking '%s'", n->path, n->lock_name) : 0;
+}
+
 /* Whoever had the lock may just have put the directory in its place: then it is not the temporary one any more. */
 static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
     for (int tries = 0; tries < 10; tries++) {
@@ -149,7 +161,7 @@ static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
         if (rc == -EAGAIN)
             break;
     }
-    return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing it", n->path);
+    return fail_busy(n, err);
 }
 
 /* A process that died may have opened the directory to others already. */
@@ -194,6 +206,8 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
         rc = es_fail(err, ESDB_EUSAGE, "%s: is a mount point, which cannot be replaced; use a directory inside it",
                      path);
     if (rc == 0)
+        rc = lock_names(n, err);
+    if (rc == 0)
         rc = lock_temporary(n, err);
     if (rc < 0)
         return rc;
@@ -212,7 +226,7 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
         rc = remove_whole(n, left);
     }
     if (rc == -EAGAIN)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing it", path);
+        return fail_busy(n, err);
     if (rc == -ENOTEMPTY)
         return es_fail(err, ESDB_EUSAGE, "%s: '%s' contains files that were not created by esdb; move them away", path,
                        left);
@@ -314,6 +328,7 @@ static int put_in_place(const struct es_new_directory *n, bool replace) {
 
 static void release(struct es_new_directory *n) {
     es_close(&n->dir);
+    es_lock_file_release(&n->lock, n->parent, n->lock_name);
     es_close(&n->parent);
     free(n->temporary);
     n->temporary = NULL;

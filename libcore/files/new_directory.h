@@ -2,6 +2,7 @@
  * made durable, then renamed; an existing one is exchanged for the new one.
  *
  *   .NAME.esdb-new   being filled, under a lock; left by a process that died: emptied by the next
+ *   .NAME.esdb-lock  keeps the processes of other hosts away from all these names (lock_file.h)
  *   NAME             the directory
  *   .NAME.esdb-old   for a moment, the one before, where a file system cannot exchange names
  *   .NAME.esdb-next  for a moment, the new one, while the one before is removed: a directory of a lower layer of overlayfs
@@ -15,6 +16,7 @@
 #include <sys/types.h>
 
 #include "libcore/base/error.h"
+#include "libcore/files/lock_file.h"
 
 /* Returns whether esdb creates files of that name in such a directory. `folder`: "" for the directory itself. Nothing else
  * is removed. */
@@ -28,6 +30,8 @@ struct es_new_directory {
     es_is_own *is_own;
     int parent, dir; /* open directories; dir is the one being filled */
     char name[NAME_MAX + 1], new_name[NAME_MAX + 1], old_name[NAME_MAX + 1], next_name[NAME_MAX + 1];
+    char lock_name[NAME_MAX + 1];
+    struct es_lock_file lock; /* in parent */
 };
 
 /* Opens an empty directory to be filled. ESDB_EUSAGE: the path is invalid, a mount point, or inside a store;

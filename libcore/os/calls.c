@@ -264,6 +264,11 @@ int es_lock_directory(int fd) {
     return result(flock(fd, LOCK_EX | LOCK_NB)); /* EWOULDBLOCK is EAGAIN */
 }
 
+void es_refresh_directory(int dir) {
+    struct statx st;
+    (void)statx(dir, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MTIME, &st);
+}
+
 static int mapped(void *at, void **out) {
     if (at == MAP_FAILED)
         return -errno;

@@ -70,8 +70,11 @@ int es_linkat(int from_dir, const char *from, int to_dir, const char *to); /* an
 int es_clone(int from, int to);
 /* Atomically exchanges two directory entries. -EINVAL, -ENOSYS: not supported by this file system. */
 int es_swapat(int dir, const char *a, const char *b);
-/* Locks an open directory, or file, for as long as it is open (flock). -EAGAIN: another process holds it. */
+/* Locks an open directory, or file, for as long as it is open (flock). -EAGAIN: another process holds it. The lock of
+ * a directory does not reach other hosts; see files/lock_file.h. */
 int es_lock_directory(int fd);
+/* Makes a network file system ask its server whether the directory has changed, so that it drops outdated names. */
+void es_refresh_directory(int dir);
 int es_mmap(int fd, size_t len, bool writable, void **out);
 /* Maps zeroed anonymous memory; `large`: uses huge pages where available. */
 int es_map_memory(size_t len, bool large, void **out);

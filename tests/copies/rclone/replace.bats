@@ -128,9 +128,46 @@ erase_fails_then_succeeds() {
 @test "an erasure deletes interrupted uploads, except those of other stores" {
     archive_events
     mkdir served/archives/foreign
-    touch served/archives/a/999-999.archive.esdb-part served/archives/foreign/0-1.archive.esdb-part
+    touch served/archives/a/999-999.archive{,-0123456789abcdef}.esdb-part served/archives/foreign/0-1.archive.esdb-part
     esdb-scavenge -q --erase e999 --archive="$place"
     assert_equal "$(find served -name '*.esdb-part')" served/archives/foreign/0-1.archive.esdb-part
+}
+
+# before_move PATTERN COMMAND: as another writer would, runs COMMAND before the first move of a file that matches PATTERN.
+before_move() {
+    mkdir bin
+    cat >bin/rclone <<END
+#!/bin/bash
+if [[ " \$* " = *' moveto '* && \${*: -2:1} = $1 ]] && mkdir intervened 2>/dev/null; then $2; fi
+exec $(command -v rclone) "\$@"
+END
+    chmod +x bin/rclone
+    PATH=$PWD/bin:$PATH
+}
+
+@test "the half-finished upload of another writer does not replace an archive" {
+    archive_events
+    before_move '*' "echo half | tee $archive.new >$archive.esdb-part"
+    esdb-scavenge -q --erase e500 --archive="$place"
+    assert_exists intervened
+    assert_events 999
+}
+
+@test "a replacement is stored again if two moves at once have left no copy" {
+    archive_events
+    before_move '*.new' "rm $archive $archive.new"
+    esdb-scavenge -q --erase e500 --archive="$place"
+    assert_exists intervened
+    assert_events 999
+    assert_equal "$(find served -type f)" "$archive"
+}
+
+@test "two writers can store the same new archive" {
+    before_move '*' "cp $archive*.esdb-part $archive; rm -f $archive.esdb-part"
+    archive_events
+    assert_exists intervened
+    assert_events 1000
+    assert_equal "$(find served -type f)" "$archive"
 }
 
 # When S3 fails a request for a file, rclone takes it for an empty directory, although listings name it.
