@@ -1,6 +1,6 @@
 /* directory.c: the files of a key directory.
  *
- *   .lock                 exists while a writer is at work
+ *   .lock                 an empty file, whose lock also reaches the writers on other hosts
  *   live/root-1           the naming key, the old master key during a rotation, and the name of the counter
  *   live/HASH             the key of a subject
  *   destroyed/HASH        its tombstone, an empty file
@@ -50,7 +50,6 @@ static_assert(sizeof dir.root == 96, "as in esdb-crypt(1)");
 
 __attribute__((noreturn)) static void fail(int status, const char *path, const char *why) {
     cmd_message("%s: %s", path, why);
-    es_lock_file_release(&dir.lock_file, dir.lock, LOCK);
     exit(cmd_finish(status));
 }
 
@@ -346,7 +345,7 @@ void cmd_crypt_lock(void) {
 
 void cmd_crypt_unlock(void) {
     assert(dir.lock >= 0);
-    es_lock_file_release(&dir.lock_file, dir.lock, LOCK);
+    es_lock_file_unlock(&dir.lock_file);
     es_close(&dir.lock);
 }
 

@@ -377,7 +377,7 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
     struct backup b = {.db = db, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
     int rc = es_backup_begin(&b.from, db, o, err);
     if (rc == 0) {
-        rc = es_new_directory_begin(&b.place, target, db->uid, es_is_restored_file, err);
+        rc = es_new_directory_begin_recurring(&b.place, target, db->uid, es_is_restored_file, err);
         if (rc == 0)
             rc = look_at_place(&b);
         if (rc == 0) {

@@ -75,10 +75,14 @@ int es_lock_file_take(struct es_lock_file *lock, int dir, const char *name, cons
     return 0;
 }
 
-void es_lock_file_release(struct es_lock_file *lock, int dir, const char *name) {
-    if (!lock->is_held)
-        return;
-    (void)es_unlinkat(dir, name);
-    es_close(&lock->fd);
+void es_lock_file_unlock(struct es_lock_file *lock) {
+    if (lock->is_held)
+        es_close(&lock->fd);
     *lock = (struct es_lock_file){0};
+}
+
+void es_lock_file_release(struct es_lock_file *lock, int dir, const char *name) {
+    if (lock->is_held)
+        (void)es_unlinkat(dir, name);
+    es_lock_file_unlock(lock);
 }

@@ -1,8 +1,8 @@
 /* lock_file.h: a lock for a directory that several hosts may share. Network file systems pass the locks of regular files
  * on to their server, but keep those of directories on one host.
  *
- * A process holds the lock if it has locked the file and the file still has its name. It removes the file before it
- * unlocks, so only a process that dies leaves one, which the next process takes over.
+ * A process holds the lock if it has locked the file and the file still has its name. The holder may therefore
+ * remove the file before it unlocks. A file that is left is taken over by the next process.
  *
  * Callers lock the directory too, because releases up to 1.0 know only that lock. */
 #ifndef ES_FILES_LOCK_FILE_H
@@ -24,7 +24,8 @@ struct es_lock_file {
  * remote, a notice about `path` says so. */
 int es_lock_file_take(struct es_lock_file *lock, int dir, const char *name, const char *path);
 
-/* Takes the same `dir` and `name`. Does nothing unless the lock is held. */
+/* Both unlock, if the lock is held. The first keeps the file, and the second removes it. */
+void es_lock_file_unlock(struct es_lock_file *lock);
 void es_lock_file_release(struct es_lock_file *lock, int dir, const char *name);
 
 #endif

@@ -126,7 +126,12 @@ static int fail_busy(const struct es_new_directory *n, struct esdb_error *err) {
     return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is writing it", n->path);
 }
 
-static int lock_names(struct es_new_directory *n, struct esdb_error *err) {
+/* A process that dies just after its commit leaves the lock file. Only a directory that is written again and again has a
+ * next run to remove it, so others do without one on a local disk. */
+static int lock_names(struct es_new_directory *n, bool is_recurring, struct esdb_error *err) {
+    const enum es_fs fs = es_fs_of(n->parent);
+    if (!is_recurring && fs != ES_FS_NETWORK && fs != ES_FS_FUSE)
+        return 0;
     const int rc = es_lock_file_take(&n->lock, n->parent, n->lock_name, n->path);
     if (rc == -EAGAIN)
         return fail_busy(n, err);
@@ -195,8 +200,8 @@ static int take_over_left(const struct es_new_directory *n) {
     return rc;
 }
 
-int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
-                           struct esdb_error *err) {
+static int begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own, bool is_recurring,
+                 struct esdb_error *err) {
     struct stat st;
     *n = (struct es_new_directory){.path = path, .owner = owner, .is_own = is_own, .parent = -1, .dir = -1};
     int rc = split(n, path, err);
@@ -206,7 +211,7 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
         rc = es_fail(err, ESDB_EUSAGE, "%s: is a mount point, which cannot be replaced; use a directory inside it",
                      path);
     if (rc == 0)
-        rc = lock_names(n, err);
+        rc = lock_names(n, is_recurring, err);
     if (rc == 0)
         rc = lock_temporary(n, err);
     if (rc < 0)
@@ -231,6 +236,16 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
         return es_fail(err, ESDB_EUSAGE, "%s: '%s' contains files that were not created by esdb; move them away", path,
                        left);
     return rc < 0 ? es_fail(err, rc, "%s: removing the remains of an earlier attempt", path) : 0;
+}
+
+int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
+                           struct esdb_error *err) {
+    return begin(n, path, owner, is_own, false, err);
+}
+
+int es_new_directory_begin_recurring(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
+                                     struct esdb_error *err) {
+    return begin(n, path, owner, is_own, true, err);
 }
 
 static int found_one(void *context, const char *name) {

@@ -40,6 +40,10 @@ struct es_new_directory {
 int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
                            struct esdb_error *err);
 
+/* The same for a directory that later runs replace. It also locks out the hosts to which a local disk is exported. */
+int es_new_directory_begin_recurring(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
+                                     struct esdb_error *err);
+
 /* Opens the existing destination for reading. Returns a descriptor, -ENOENT (nothing, or an empty directory), or an error that is
  * in err. */
 int es_new_directory_existing(const struct es_new_directory *n, struct esdb_error *err);

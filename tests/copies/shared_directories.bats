@@ -90,8 +90,8 @@ assert_files() {
 
 @test "a backup is refused while another host writes it" {
     start_other . esdb-backup -q backup
-    run_split esdb-backup backup
-    assert_message 6 'esdb-backup: backup: another process is writing it'
+    run -6 esdb-backup backup
+    assert_line 'esdb-backup: backup: another process is writing it'
     resume_other
     esdb-backup --verify backup
     assert_not_exists .backup.esdb-lock
@@ -108,5 +108,4 @@ assert_files() {
     resume_other
     wait "$!"
     cat first second | esdb-crypt decrypt | cmp - <(cat plain plain)
-    assert_not_exists keys/.lock
 }
