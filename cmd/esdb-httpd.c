@@ -1,4 +1,5 @@
 /* esdb-httpd: serves stores over HTTP. */
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -146,6 +147,10 @@ int main(int argc, char **argv) {
         cmd_usage_error("--tls-cert and --tls-key must be given together");
     if ((!o.list_stores || cmd_store_given()) && (status = cmd_store_path(&o.store)) != 0)
         return cmd_finish(status);
+    if (sodium_init() < 0) { /* before threads ask it for random numbers */
+        cmd_message("cannot initialize libsodium");
+        return cmd_finish(ES_EXIT_UNAVAILABLE);
+    }
     cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
     cmd_watch_memory();
     return cmd_finish(sv_serve(&o));

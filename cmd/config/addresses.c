@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "cmd/process/notify.h"
+#include "libcore/os/calls.h"
 
 #define HEAD_START_MS 500u
 #define HEAD_START_DOUBLINGS 4
@@ -48,9 +49,12 @@ static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
 /* All of the order is random, so that the clients of a server that fails are spread, too. */
 static void shuffle(void) {
     for (size_t left = count; left > 1; left--) {
-        size_t chosen = arc4random_uniform((uint32_t)left);
         struct cmd_address last = addresses[left - 1];
+        size_t chosen;
 
+        if (es_random(&chosen, sizeof chosen) < 0)
+            chosen = (size_t)es_monotonic_ms(); /* the order need not be secret */
+        chosen %= left;
         addresses[left - 1] = addresses[chosen];
         addresses[chosen] = last;
     }

@@ -1,5 +1,6 @@
 /* subscriptions.c: durable subscriptions: creating them, taking and answering events, and the actions of esdb-sub. */
 #include <inttypes.h>
+#include <sodium.h>
 
 #include "libcore/ops/reader_checks.h"
 #include "serve/auth/sources.h"
@@ -112,7 +113,7 @@ static void begin_taking(struct http_request *r) {
         return;
     }
     if (!client) {
-        arc4random_buf(&random, sizeof random);
+        randombytes_buf(&random, sizeof random);
         snprintf(name, sizeof name, "%016" PRIx64, random);
         sv_set_header(r, "Esdb-Client", client = name);
     }

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sodium.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -142,7 +143,7 @@ static void begin_command(struct run *run) {
 static void list(struct run *run) {
     unsigned char random[RUN_ID_SIZE / 2];
 
-    arc4random_buf(random, sizeof random);
+    randombytes_buf(random, sizeof random);
     fmt_hex_print(random, sizeof random, run->id);
     pthread_mutex_lock(&mutex);
     if (!server_id[0])
