@@ -84,7 +84,7 @@ refused() {
     users
     for command in 'read s --select' 'read s --jq' 'fold s --reduce' 'link create l s --jq'; do
         run -2 esdb $command '$a | nothing' --arg a secret
-        assert_output --regexp 'nothing/0 is not defined, line 1(, column 6)?: +\$a \| nothing'
+        assert_output --regexp 'nothing/0 is not defined, line 1: \$a \| nothing$'
     done
 }
 

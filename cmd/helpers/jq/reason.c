@@ -30,6 +30,25 @@ void reason_set_value(jv message) {
     jv_free(message);
 }
 
+static void cut_out(char *at, size_t len) {
+    memmove(at, at + len, strlen(at + len) + 1);
+}
+
+/* jq 1.8 adds a column to the place, indents the quoted line, and underlines it with carets. The carets mean nothing in a
+ * message of one line, and the column counts what esdb has added to the program. */
+static void remove_column(char *place) {
+    static const char indent[] = "    ";
+    char *column = strstr(place, ", column "), *quoted = strchr(place, '\n');
+
+    if (!column || !quoted || column > quoted)
+        return;
+    quoted++;
+    quoted[strcspn(quoted, "\n")] = '\0';
+    if (strncmp(quoted, indent, strlen(indent)) == 0)
+        cut_out(quoted, strlen(indent));
+    cut_out(column, strcspn(column, ":"));
+}
+
 void reason_set_compile_error(void *unused, jv message) {
     static const char prefix[] = "jq: error: ", shell[] = " (Unix shell quoting issues?)",
                       place[] = " at <top-level>, ";
@@ -46,10 +65,10 @@ void reason_set_compile_error(void *unused, jv message) {
     if (reason.len > 0 || len < 0)
         return;
     if ((at = strstr(one, shell)))
-        memmove(at, at + strlen(shell), strlen(at + strlen(shell)) + 1);
+        cut_out(at, strlen(shell));
     if ((at = strstr(one, place))) {
-        memcpy(at, ", ", 2);
-        memmove(at + 2, at + strlen(place), strlen(at + strlen(place)) + 1);
+        cut_out(at, strlen(place) - strlen(", "));
+        remove_column(at);
     }
     len = (int)strlen(one);
     while (len > 0 && (one[len - 1] == '\n' || one[len - 1] == ':' || one[len - 1] == ' '))
