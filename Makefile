@@ -7,6 +7,13 @@
 #   make check-all  all tests
 #   make help       every target and variable
 
+NEEDS = esdb needs Linux 5.6 or newer, glibc 2.34 or newer, and GNU make
+ELSEWHERE = Use a container or a virtual machine with Debian, or see docs/reference/compiling.md
+# GNU make skips this directive, and BSD make stops at it.
+ifeq (GNU,BSD)
+.error $(NEEDS). $(ELSEWHERE)
+endif
+
 .DEFAULT_GOAL := all
 .SUFFIXES:
 .DELETE_ON_ERROR:
@@ -39,7 +46,7 @@ HELPER_SRC := $(filter-out $(SHIM_SRC),$(wildcard tests/faults/programs/*.c test
 FUZZ_SRC := $(wildcard tests/fuzz/fuzz_*.c)
 SIM_SRC := $(wildcard tests/sim/*.c)
 
-# The libraries of each tool beyond libesdb and libc, linked from their .a. LIBS_lib are those of libesdb itself.
+# The libraries of each tool beyond libesdb and libc, which scripts/library finds. LIBS_lib are those of libesdb itself.
 # A tool named in DYNAMIC_TOOLS is never linked statically (it needs the name service, or a library without .a).
 LIBS_lib := yaml zstd lz4 sodium
 LIBS_esdb-append := z
@@ -57,8 +64,7 @@ LIBS_test_jq_prune := jq
 LIBS_test_predicate_jq := jq
 LIBS_test_predicate_output := jq
 LIBS_test_regex_jq := jq onig
-# libuv's archive has two names, by its version.
-LIBS_replicate := raft $(if $(findstring /,$(shell $(if $(CROSS),$(CROSS)-gcc,$(CC)) -print-file-name=libuv_a.a 2>/dev/null)),uv_a,uv)
+LIBS_replicate := raft uv
 DYNAMIC_TOOLS := esdb-raftd esdb-httpd
 # Linked dynamically, so that security updates of TLS reach a server without a rebuild.
 SHARED_LIBS_esdb-httpd := microhttpd
@@ -86,8 +92,19 @@ ifneq ($(CROSS),)
 CC := $(CROSS)-gcc
 AR := $(CROSS)-ar
 endif
-PKG_CONFIG := $(CROSS:%=%-)pkg-config
+PKG_CONFIG ?= $(CROSS:%=%-)pkg-config
 MACHINE := $(or $(CROSS),$(shell $(CC) -dumpmachine 2>/dev/null))
+SYSTEM := $(shell uname -s)
+ifneq ($(SYSTEM),Linux)
+$(error $(NEEDS), but this system is $(SYSTEM). $(ELSEWHERE))
+endif
+# Empty if the compiler or the headers are missing, which "make demo" goes on to install.
+GLIBC := $(shell echo __GLIBC_MINOR__ | $(CC) $(CPPFLAGS) $(CFLAGS) -E -P -include errno.h -x c - 2>/dev/null | grep . | tail -n 1)
+ifeq ($(GLIBC),__GLIBC_MINOR__)
+$(error $(NEEDS), but $(CC) uses another C library, such as musl. $(ELSEWHERE))
+else ifneq ($(shell [ '$(GLIBC)' -lt 34 ] 2>/dev/null && echo older),)
+$(error $(NEEDS), but $(CC) uses glibc 2.$(GLIBC). $(ELSEWHERE))
+endif
 ifneq ($(filter arm armv% i%86 mips mipsel powerpc powerpc64 s390x sparc64,$(firstword $(subst -, ,$(MACHINE)))),)
 $(error esdb is 64-bit only, and little-endian: it cannot be built for $(MACHINE). For ARM, use a 64-bit system and CROSS=aarch64-linux-gnu)
 endif
@@ -113,15 +130,11 @@ ifneq ($(SANITIZE),)
 else ifneq ($(COVERAGE),)
   CFLAGS_ALL += --coverage
 else
-  CPPFLAGS_ALL += -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
+  CPPFLAGS_ALL += $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
   CFLAGS_ALL += -fstack-protector-strong -fno-semantic-interposition -ffunction-sections -fdata-sections
   LDFLAGS_ALL += -Wl,-z,relro,-z,now,-z,noexecstack
 endif
 CFLAGS_ALL += $(CFLAGS)
-
-# A static program starts in three quarters of the time (p50 of posix_spawn and wait: static-pie 444 µs, dynamic 589 µs;
-# without PIE 438 µs, which is not worth giving up address randomization). Sanitizers need the dynamic libc.
-LINK_TOOL := $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),-pie,-static-pie)
 
 # A line a step; V=1 shows the commands.
 Q := $(if $(V),,@)
@@ -153,20 +166,42 @@ ALL_OBJ := $(call obj,$(FORMAT_SRC) $(LIBCORE_SRC) $(REPLICATE_SRC) $(SERVE_SRC)
 STATIC_LIB := $(BUILD)/libesdb.a
 SHARED_LIB := $(BUILD)/libesdb.so.$(VERSION)
 
-# ---- optional parts: each is left out where its library is missing. No other part is compiled differently for that ----
+# ---- libraries ------------------------------------------------------------------------------------------------------
 
-PROBE = $(CC) $(CPPFLAGS) $(CFLAGS) -w -x c /dev/null -o /dev/null
+quote = '$(subst ','\'',$(1))'
 succeeds = $(shell { $(1); } >/dev/null 2>&1 && echo yes)
+# $(call once,FUNCTION,WORD) calls the function when its result is first needed, and remembers that.
+once = $(if $(filter undefined,$(origin $(1).$(2))),$(eval $(1).$(2) := $$(call $(1),$(2))))$($(1).$(2))
+LIBRARY = $(foreach name,CC CFLAGS $(filter PKG_CONFIG%,$(.VARIABLES)),$(name)=$(call quote,$($(name)))) \
+    CPPFLAGS=$(call quote,$(CPPFLAGS) $(RAFT_CPPFLAGS)) LDFLAGS=$(call quote,$(RAFT_LDFLAGS) $(LDFLAGS)) scripts/library
+
 # Where the system's libraft is missing or too old, all native variants use the one that scripts/fetch-raft has unpacked.
 RAFT_DIR := build/raft
-FETCHED_RAFT := $(if $(CROSS)$(call succeeds,$(PKG_CONFIG) --atleast-version=0.22 raft),,$(wildcard $(RAFT_DIR)))
+FETCHED_RAFT := $(if $(wildcard $(RAFT_DIR)),$(if $(CROSS)$(call succeeds,$(LIBRARY) usable raft),,$(RAFT_DIR)))
 RAFT_CPPFLAGS := $(FETCHED_RAFT:%=-isystem %/include)
 RAFT_LDFLAGS := $(FETCHED_RAFT:%=-L%)
-RAFT_CONFIG := $(FETCHED_RAFT:%=PKG_CONFIG_PATH=%) $(PKG_CONFIG)
-HAS_RAFT := $(call succeeds,$(RAFT_CONFIG) --atleast-version=0.22 raft && \
-    $(PROBE) $(RAFT_CPPFLAGS) -include raft.h -include uv.h -shared $(RAFT_LDFLAGS) $(LDFLAGS) $(LIBS_replicate:%=-l:lib%.a))
-HAS_MICROHTTPD := $(call succeeds,$(PROBE) -E -include microhttpd.h)
-HAS_SQLITE := $(call succeeds,$(PROBE) -E -include sqlite3ext.h)
+
+ask_cflags = $(shell $(LIBRARY) cflags $(1))
+ask_shared = $(shell $(LIBRARY) shared $(1))
+ask_static = $(shell $(LIBRARY) static $(1))
+cflags_of = $(foreach lib,$(1),$(call once,ask_cflags,$(lib)))
+shared_libs = $(foreach lib,$(1),$(call once,ask_shared,$(lib)))
+# Archives where they exist, so that a tool linked with the dynamic libc still loads nothing else. libm must match libc.
+static_libs = $(foreach lib,$(filter-out m,$(1)),$(call once,$(if $(filter 0,$(STATIC)),ask_shared,ask_static),$(lib))) \
+    $(if $(filter m,$(1)),-lm)
+CPPFLAGS_ALL += $(strip $(call ask_cflags,$(LIBS_lib) xxhash z jq onig))
+
+# A static program starts in three quarters of the time (p50 of posix_spawn and wait: static-pie 444 µs, dynamic 589 µs;
+# without PIE 438 µs, which is not worth giving up address randomization). Sanitizers need the dynamic libc.
+LINK_TOOL = $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),-pie,$(if $(call once,has_all_archives,TOOL_LIBS),-static-pie,-pie))
+has_all_archives = $(if $(filter-out %.a -lm,$(call static_libs,$($(1)))),,$(call succeeds, \
+    echo 'int main(void) { return 0; }' | $(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -static-pie -o /dev/null -x c - -lm))
+
+# ---- optional parts: each is left out if its library is missing or too old. The others are compiled as always --------
+
+HAS_RAFT := $(call succeeds,$(LIBRARY) usable $(LIBS_replicate))
+HAS_MICROHTTPD := $(call succeeds,$(LIBRARY) usable microhttpd)
+HAS_SQLITE := $(call succeeds,$(LIBRARY) usable sqlite3)
 LEFT_OUT := $(strip $(if $(HAS_RAFT),,esdb-raftd) $(if $(HAS_MICROHTTPD),,esdb-httpd) $(if $(HAS_SQLITE),,esdb.so))
 NOT_BUILT := $(filter $(addprefix %/,$(LEFT_OUT) $(if $(HAS_RAFT),,$(REPLICATED) sim)),$(TOOLS) $(BUILD)/esdb.so $(UNIT_TESTS) $(SIM))
 buildable = $(filter-out $(NOT_BUILT),$(1))
@@ -198,17 +233,24 @@ lib sqlite tools unit helpers fuzzers launchers:
 
 # Everything is made again when the flags change, but not when libraft arrives.
 FLAGS := $(CC) | $(CPPFLAGS_ALL) | $(CFLAGS_ALL) | $(LDFLAGS_ALL) | $(VERSION)
-CPPFLAGS_ALL += $(RAFT_CPPFLAGS)
+CPPFLAGS_ALL += $(RAFT_CPPFLAGS) $(if $(HAS_RAFT),$(call cflags_of,$(LIBS_replicate)))
 LDFLAGS_ALL := $(RAFT_LDFLAGS) $(LDFLAGS_ALL)
 .PHONY: force
 $(COMPILED)/flags: force
 	@mkdir -p $(BUILD) $(COMPILED)
-	@printf '%s\n' '$(subst ','\'',$(FLAGS))' | cmp -s - $@ || printf '%s\n' '$(subst ','\'',$(FLAGS))' >$@
+	@printf '%s\n' $(call quote,$(FLAGS)) | cmp -s - $@ || printf '%s\n' $(call quote,$(FLAGS)) >$@
 
 $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
-	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(CPPFLAGS_ALL) $(call cflags_of,$(USES)) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
+
+# The libraries whose headers only some files include.
+USES :=
+$(SERVER_OBJ): USES := microhttpd
+$(call obj,$(SQLITE_SRC)): USES := sqlite3
+$(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC)): USES := curl archive
+$(call obj,$(UNIT_SRC) $(UNIT_SHARED_SRC)): USES := cmocka
 
 # The tools and the shared library find the helpers beside themselves, so installing with another PREFIX compiles nothing
 # anew. This place is for programs that are linked with libesdb.a.
@@ -219,8 +261,8 @@ $(call obj,$(FORMAT_SRC)): private CFLAGS_ALL += $(if $(SANITIZE),-O1)
 
 $(call obj,format/checksum_avx2.c): private CFLAGS_ALL += $(if $(filter x86_64-%,$(MACHINE)),-mavx2)
 
-# A shim defines functions of libc, which _FORTIFY_SOURCE would define as well.
-$(call obj,$(SHIM_SRC)): private CPPFLAGS_ALL += -U_FORTIFY_SOURCE
+# A shim defines functions of libc, which _FORTIFY_SOURCE would define as well. Packagers may set it with -Wp, which -U alone does not undo.
+$(call obj,$(SHIM_SRC)): private CFLAGS_ALL += -Wp,-U_FORTIFY_SOURCE
 
 # The assembler includes these files, so the compiler does not list them as dependencies.
 $(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
@@ -235,13 +277,10 @@ $(CMD_LIB): $(CMD_OBJ)
 	$(Q)rm -f $@
 	$(Q)$(AR) qcs $@ $^
 
-# libraft 0.15 acknowledges commits that one node holds, and commits entries of old terms by counting.
+# A target that asks for the daemon by name gets an explanation instead of the compiler's errors.
 .PHONY: raft-version
 raft-version:
-	@$(RAFT_CONFIG) --atleast-version=0.22 raft 2>/dev/null || { \
-	    echo "esdb-raftd needs libraft 0.22 or newer (here: $$($(RAFT_CONFIG) --modversion raft 2>/dev/null || echo none)):" >&2; \
-	    echo "0.15 acknowledges commits that one node holds and commits entries of old terms by counting, and so loses events." >&2; \
-	    echo "'make deps-build' installs a newer one." >&2; exit 1; }
+	@scripts/left-out --refuse $(filter esdb-raftd,$(LEFT_OUT))
 $(call obj,$(REPLICATE_SRC)): | raft-version
 
 $(REPLICATE_LIB): $(call obj,$(REPLICATE_SRC))
@@ -252,7 +291,7 @@ $(REPLICATE_LIB): $(call obj,$(REPLICATE_SRC))
 $(SHARED_LIB): $(LIB_OBJ) libcore/esdb.map
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -Wl,-soname,libesdb.so.$(SOVERSION) -Wl,--version-script=libcore/esdb.map \
-	    $(if $(SANITIZE),,-Wl,-z,defs) -o $@ $(LIB_OBJ) $(addprefix -l,$(LIBS_lib))
+	    $(if $(SANITIZE),,-Wl,-z,defs) -o $@ $(LIB_OBJ) $(call shared_libs,$(LIBS_lib))
 
 $(BUILD)/libesdb.so: $(SHARED_LIB)
 	@ln -sf libesdb.so.$(VERSION) $(BUILD)/libesdb.so.$(SOVERSION)
@@ -263,9 +302,7 @@ $(BUILD)/esdb.so: $(call obj,$(SQLITE_SRC)) $(BUILD)/libesdb.so
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -shared -Wl,-soname,esdb.so,-rpath,'$$ORIGIN',-z,nodelete $(if $(SANITIZE),,-Wl,-z,defs) -o $@ $^
 
-# Static archives by their exact name, so that a tool linked with the dynamic libc still loads nothing but libc.
 replicate_libs = $(if $(filter $(1),$(REPLICATED)),$(REPLICATE_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_replicate)) -ldl)
-static_libs = $(patsubst %,-l:lib%.a,$(filter-out m,$(1))) $(patsubst %,-l%,$(filter m,$(1)))
 
 $(BUILD)/bin/esdb-httpd: $(SERVER_OBJ)
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
@@ -273,14 +310,14 @@ $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ \
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
-	    $(addprefix -l,$(SHARED_LIBS_$*))
+	    $(call shared_libs,$(SHARED_LIBS_$*))
 
 ifeq ($(SANITIZE),thread)
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(call obj,tests/lib/visible_close.c)
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): private LDFLAGS_ALL += -Wl,--wrap=syscall
 endif
 
-# Each of the other tools is a static program. The linker takes from the archives only what that tool uses.
+# Each of the other tools is a static program, if it can be. The linker takes from the archives only what that tool uses.
 STATIC_TOOLS := $(filter-out $(DYNAMIC_TOOLS),$(notdir $(TOOLS)))
 TOOL_LIBS := $(LIBS_lib) $(sort $(foreach tool,$(STATIC_TOOLS),$(LIBS_$(tool))))
 $(addprefix $(BUILD)/bin/,$(STATIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
@@ -308,7 +345,7 @@ $(BUILD)/libexec/esdb/esdb-jq: $(call obj,$(JQ_HELPER_SRC)) $(BUILD)/libevaluato
 $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ $(filter %.o,$^) $(filter %.a,$^) $(addprefix -l,$(LIBS_$*))
+	$(Q)$(CC) $(LIBEXEC_FLAGS) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ $(filter %.o,$^) $(filter %.a,$^) $(call shared_libs,$(LIBS_$*))
 
 $(BUILD)/libexec/esdb/esdb-rclone: cmd/helpers/esdb-rclone
 	$(Q)install -D $< $@
@@ -327,8 +364,8 @@ test_obj = $(call obj,$(filter %/$(notdir $(1)).c,$(UNIT_SRC) $(HELPER_SRC) $(SH
 $(UNIT_TESTS): $(BUILD)/unit/%: $$(call test_obj,$$*) $(call obj,$(UNIT_SHARED_SRC)) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(call replicate_libs,$*) $(STATIC_LIB) -lcmocka $(call static_libs,$(LIBS_lib)) \
-	    $(addprefix -l,$(LIBS_$*))
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(call replicate_libs,$*) $(STATIC_LIB) $(call shared_libs,cmocka) $(call static_libs,$(LIBS_lib)) \
+	    $(call shared_libs,$(LIBS_$*))
 
 $(HELPERS): $(BUILD)/%: $$(call test_obj,$$*) $(STATIC_LIB)
 	@mkdir -p $(@D)
@@ -337,8 +374,8 @@ $(HELPERS): $(BUILD)/%: $$(call test_obj,$$*) $(STATIC_LIB)
 
 include $(wildcard tests/rotators/link.mk)
 
-# The simulator links the driver and the real log. RAFT_LIB: another build of libraft, as scripts/raft-asserts makes it.
-RAFT_LIB ?= -l:libraft.a
+# The simulator links the driver and the real log. RAFT_LIB: another build of libraft, as tests/sim/asserts makes it.
+RAFT_LIB ?= $(call static_libs,raft)
 $(SIM): $(call obj,$(SIM_SRC)) $(REPLICATE_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
@@ -356,7 +393,7 @@ $(BUILD)/fuzz/fuzz_run_%: private LDFLAGS_ALL += -Wl,--gc-sections,-z,start-stop
 $(FUZZERS): $(BUILD)/fuzz/%: $(COMPILED)/obj/tests/fuzz/%.o $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -fsanitize=fuzzer -o $@ $< $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib)) $(addprefix -l,$(LIBS_$*))
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -fsanitize=fuzzer -o $@ $< $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib)) $(call shared_libs,$(LIBS_$*))
 
 $(addprefix $(BUILD)/bin/,$(REPLICATED)) $(addprefix $(BUILD)/unit/,$(REPLICATED)) $(addprefix $(BUILD)/fuzz/,$(REPLICATED)): $(REPLICATE_LIB)
 
@@ -389,7 +426,7 @@ $(ISOLATED): export ESDB_CONFIG_SYSTEM := /nonexistent/esdb/config.yaml
 $(DEPS): deps-%:
 	@scripts/deps $*
 
-# Installs what every build needs, and those optional libraries that apt's present sources offer. It adds no source.
+# Installs what every build needs, and those optional libraries that apt's present sources offer.
 .PHONY: deps-available
 deps-available:
 	@scripts/deps base
@@ -485,7 +522,7 @@ format: deps-lint
 
 # Packages go to $(OUT).
 OUT := $(BUILD)/packages
-PACKAGING = OUT='$(OUT)' STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c $(TOOL_LIBS) $(LIBS_replicate)'
+PACKAGING = OUT='$(OUT)' STATIC_TOOLS='$(STATIC_TOOLS)' LINKED_LIBS='c m $(patsubst lib%.a,%,$(notdir $(filter %.a,$(call static_libs,$(TOOL_LIBS) $(LIBS_replicate)))))'
 dist:
 	@$(PACKAGING) packaging/dist
 

@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     container:
-      image: debian:bookworm # it has the clang-format that lint needs
+      image: debian:trixie # the other jobs wait for this one, so it must not need Debian 12's backports
       options: --init
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
@@ -46,3 +46,16 @@ jobs:
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
       - run: .ci/run ${{ matrix.part }}
+
+  # The README's commands as an ordinary user, beside a libraft that is too old for esdb-raftd.
+  ubuntu:
+    needs: precheck
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends libraft-dev
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: make demo
+      - run: make check

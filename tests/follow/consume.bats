@@ -25,8 +25,8 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
 
 @test "the program of docs/building/c-library.md holds a durable subscription" {
     sed -n '/^## A durable/,/^### A cons/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/building/c-library.md" >program.c
-    gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -l:libyaml.a \
-        -l:libzstd.a -l:liblz4.a -pthread
+    gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -lyaml \
+        -lzstd -llz4 -pthread
     echo '{"event_type":"A","data":1}' | esdb-append -q s
     ./program "$ESDB_STORE" work >out 3>&- &
     wait_for 30 lines_are out 1

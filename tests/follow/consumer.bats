@@ -57,8 +57,8 @@ finish() {
 
 @test "the program of docs/building/c-library.md takes events and answers for them" {
     sed -n '/^### A consumer/,/^## Comp/{/^```c$/,/^```$/{/^```/!p}}' "$REPO/docs/building/c-library.md" >program.c
-    gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -l:libyaml.a \
-        -l:libzstd.a -l:liblz4.a -pthread
+    gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" -lyaml \
+        -lzstd -llz4 -pthread
     put a 1 2
     run -0 ./program "$ESDB_STORE" work
     assert_output $'1\n2'

@@ -5,7 +5,7 @@ build_consume() {
         program=${source%_client}
         [ -e "$BATS_FILE_TMPDIR/$program" ] ||
             gcc -std=gnu11 -Wall -Wextra -Werror -I"$REPO/libcore" "$REPO/tests/lib/$source.c" -o "$BATS_FILE_TMPDIR/$program" \
-                "$BUILD_DIR/libesdb.a" -l:libyaml.a -l:libzstd.a -l:liblz4.a -pthread
+                "$BUILD_DIR/libesdb.a" -lyaml -lzstd -llz4 -pthread
     done
     PATH=$BATS_FILE_TMPDIR:$PATH
 }

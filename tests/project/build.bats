@@ -36,6 +36,7 @@ setup() {
 
 @test "tools need no shared libraries, and daemons only their own" {
     skip_if_variant
+    echo 'int main(void) { return 0; }' | gcc -static -x c - -lyaml -lzstd -llz4 -lsodium -lz -lxxhash || skip 'needs static libraries'
     for tool in "$BUILD_DIR"/bin/*; do
         run readelf -d "$tool"
         case ${tool##*/} in
@@ -168,6 +169,13 @@ END
     assert_equal "$(cat "$root/etc/esdb/check.env")" mine
 }
 
+@test "make install STRIP=true installs the programs and libraries as they were built" {
+    skip_if_variant
+    make -C "$REPO" install PREFIX="$PWD/prefix" STRIP=true
+    cmp "$BUILD_DIR/bin/esdb" prefix/bin/esdb
+    cmp "$BUILD_DIR/libesdb.so" prefix/lib/libesdb.so
+}
+
 @test "make install that a make of esdb runs goes where its own PREFIX says" {
     skip_if_variant
     printf 'include Makefile\ninner:\n\t@$(MAKE) install PREFIX="%s"\n' "$PWD/inner" >makefile
@@ -246,9 +254,9 @@ with libesdb.Store(os.environ["ESDB_STORE"]) as store:
 # Makes the optional libraries unusable: libraft is too old, and the other two headers do not compile.
 hide_optional_libraries() {
     mkdir hidden
-    printf 'Name: raft\nDescription: old\nVersion: 0.15.0\n' >hidden/raft.pc
+    echo '#define RAFT_VERSION_NUMBER 2200' >hidden/raft.h
     echo '#error missing' | tee hidden/microhttpd.h >hidden/sqlite3ext.h
-    export PKG_CONFIG_PATH=$PWD/hidden C_INCLUDE_PATH=$PWD/hidden
+    export C_INCLUDE_PATH=$PWD/hidden
 }
 
 @test "without the optional libraries, make install does the rest and says what it left out, and make complete fails" {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # The libraft dependency: scripts/backports derives its apt source from existing entries, scripts/fetch-raft gets it from
-# there, and the build rejects an old version.
+# there, and scripts/deps installs what it can.
 load ../lib/load
 
 backports() {
@@ -80,19 +80,6 @@ Signed-By:
     assert_failure 1
 }
 
-@test "the build refuses libraft 0.15 and says why" {
-    mkdir pc
-    printf 'Name: raft\nDescription: old\nVersion: 0.15.0\nLibs: -lraft\n' >pc/raft.pc
-    unset MAKELEVEL MAKEFLAGS
-    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version RAFT_DIR=none
-    assert_failure
-    assert_output --partial 'needs libraft 0.22 or newer (here: 0.15.0)'
-    assert_output --partial 'commits that one node holds'
-    sed -i 's/0\.15\.0/0.22.0/' pc/raft.pc
-    PKG_CONFIG_PATH=$PWD/pc run make -C "$REPO" raft-version RAFT_DIR=none
-    assert_success
-}
-
 # fake_debian RAFT-VERSION [STATUS]: a machine without the optional libraries. Its apt offers that libraft, and apt-get
 # only notes its arguments in the file asked, and exits with STATUS.
 fake_debian() {
@@ -126,6 +113,23 @@ fake_debian() {
     assert_line --regexp 'could not install: .* libraft-dev/stable libuv1-dev libmicrohttpd-dev libsqlite3-dev'
 }
 
+@test "beside a libraft that is too old, make deps-build installs the rest" {
+    fake_debian 0.22.0-1
+    APT_ROOT=$PWD/none run -0 make -C "$REPO" deps-build
+    assert_line --partial 'apt offers no libraft 0.22.1 or newer'
+    run -0 tail -n 1 asked
+    assert_output --regexp ' install .* libyaml-dev .* libmicrohttpd-dev'
+    refute_output --partial libraft
+}
+
+@test "one package that apt cannot install does not keep out the others" {
+    fake_debian 0.22.1-1
+    sed -i '1a case "$*" in *libuv1-dev*) exit 100 ;; esac' fake/apt-get
+    run -1 "$REPO/scripts/deps" optional
+    assert_line 'deps: apt-get could not install: libuv1-dev'
+    assert_equal "$(sed -n 's/.* --no-install-recommends //p' asked | xargs)" 'libraft-dev/stable libmicrohttpd-dev libsqlite3-dev'
+}
+
 # debian_12 OPTIONS: a system without libraft. Its mirror is a directory with unsigned backports, and its source has these options.
 debian_12() {
     local architecture lists
@@ -134,7 +138,11 @@ debian_12() {
     lists=mirror/dists/bookworm-backports/main/binary-$architecture
     mkdir -p "$lists" system/etc/apt package/{DEBIAN,usr/include,usr/lib/any/pkgconfig}
     chmod 755 package/DEBIAN
-    touch package/usr/{include/raft.h,lib/any/libraft.a}
+    echo '#define RAFT_VERSION_NUMBER 2201' >package/usr/include/raft.h
+    ar rc package/usr/lib/any/libraft.a
+    mkdir installed
+    touch installed/{raft,uv}.h
+    ar rc installed/libuv.a
     printf 'Name: raft\nDescription: new\nVersion: 0.22.1\n' >package/usr/lib/any/pkgconfig/raft.pc
     printf 'Package: libraft-dev\nVersion: 0.22.1\nArchitecture: %s\nMaintainer: none\nDescription: none\n' "$architecture" |
         tee package/DEBIAN/control >"$lists/Packages"
@@ -145,11 +153,11 @@ debian_12() {
     echo VERSION_CODENAME=bookworm >system/etc/os-release
     echo "deb [arch=$architecture $1] copy:$PWD/mirror bookworm main" >system/etc/apt/sources.list
     open_to_others
-    export APT_ROOT=$PWD/system PKG_CONFIG_LIBDIR=/nonexistent
+    export APT_ROOT=$PWD/system PKG_CONFIG_LIBDIR=/nonexistent C_INCLUDE_PATH=$PWD/installed LIBRARY_PATH=$PWD/installed
     unset MAKELEVEL MAKEFLAGS
 }
 
-fetch_raft() { CC=true "$REPO/scripts/fetch-raft" build/raft; }
+fetch_raft() { "$REPO/scripts/fetch-raft" build/raft; }
 
 @test "libraft is fetched from the backports once, without a change to apt's sources, and the build takes it" {
     debian_12 trusted=yes
@@ -178,6 +186,32 @@ fetch_raft() { CC=true "$REPO/scripts/fetch-raft" build/raft; }
     assert_equal "$(ls build)" raft.log
     run -0 "$REPO/scripts/left-out" esdb-raftd
     assert_output --partial 'build/raft.log says why'
+}
+
+# After debian_12: the real apt keeps its state in that system, and notes installations in the file asked instead of making them.
+confine_apt() {
+    mkdir -p fake system/var/{lib/apt/lists,cache/apt/archives}/partial system/etc/apt/{apt.conf,preferences,sources.list}.d
+    printf 'Dir "%s/system";\nDir::State::status "/dev/null";\n' "$PWD" >apt.conf
+    printf '#!/bin/sh\ncase "$*" in *" install "*) echo "$*" >>"%s/asked" ;; *) exec %s "$@" ;; esac\n' \
+        "$PWD" "$(command -v apt-get)" >fake/apt-get
+    chmod +x fake/apt-get
+    ln -s /usr/bin/env fake/sudo
+    export APT_CONFIG=$PWD/apt.conf PATH=$PWD/fake:$PATH
+}
+
+@test "installing libraft leaves apt's sources as they were, whether the backports exist or not" {
+    debian_12 trusted=yes
+    confine_apt
+    cp -a system/etc before
+    echo '#error missing' >installed/microhttpd.h
+    mv mirror retired
+    run -0 "$REPO/scripts/deps" optional
+    assert_line --partial 'apt offers no libraft'
+    assert_file_contains asked 'recommends libmicrohttpd-dev'
+    mv retired mirror
+    run -0 "$REPO/scripts/deps" optional
+    assert_file_contains asked 'sourceparts=.* libraft-dev/bookworm-backports libmicrohttpd-dev'
+    diff -r before system/etc
 }
 
 @test "a plain make downloads nothing" {

@@ -213,7 +213,7 @@ compile_c_program() {
     skip_if_variant
     awk -v n="$1" '/^```/ { inside = /^```c$/ && ++count == n; next } inside' "$REPO/docs/building/c-library.md" >program.c
     gcc -std=c11 -Wall -Wextra -Werror -I"$REPO/libcore" program.c -o program "$BUILD_DIR/libesdb.a" \
-        -l:libyaml.a -l:libzstd.a -l:liblz4.a -pthread
+        -lyaml -lzstd -llz4 -pthread
 }
 
 @test "the first C program of docs/building/c-library.md compiles and prints the data of a stream" {
