@@ -41,6 +41,8 @@ struct es_option {
     unsigned flags;
     const char *rest_help, *rest_argument; /* as a parameter; NULL: the same */
     const char *actions;                   /* of its tool that take it, as a message lists them; NULL: all */
+    const char *
+        other_names; /* what other programs call it, like "--format -F": advice for an unknown option, never accepted */
 };
 
 static inline const char *es_rest_argument(const struct es_option *o) {
