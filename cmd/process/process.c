@@ -79,6 +79,7 @@ void cmd_process_begin(const char *name) {
     signal(SIGCHLD, SIG_DFL); /* if it was inherited as ignored, the kernel would discard the status of every child */
     esdb_on_notice(on_notice, NULL);
     es_audience()->sums_up = true;
+    es_audience()->is_watched = isatty(STDERR_FILENO) || cmd_client_variable("WATCHED");
 }
 
 const char *cmd_tool_name(void) {

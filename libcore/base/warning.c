@@ -115,10 +115,23 @@ struct es_audience *es_audience(void) {
     return of_thread ? of_thread : &of_process;
 }
 
+static bool is_silenced(const struct es_audience *a, enum es_warning w) {
+    uint64_t silenced = a->silenced | (a == &of_process ? es_warning_set_of_environment() : 0);
+    return silenced & ES_WARNING_BIT(w);
+}
+
+bool es_is_watched(void) {
+    return es_audience()->is_watched;
+}
+
+bool es_wants_caution(enum es_warning w) {
+    const struct es_audience *a = es_audience();
+    return (a->is_watched || a->is_strict) && !is_silenced(a, w);
+}
+
 /* Returns false if the warning is silenced. */
 static bool hear(struct es_audience *a, enum es_warning w) {
-    uint64_t silenced = a->silenced | (a == &of_process ? es_warning_set_of_environment() : 0);
-    if (silenced & ES_WARNING_BIT(w))
+    if (is_silenced(a, w))
         return false;
     a->heard |= ES_WARNING_BIT(w);
     return true;
@@ -154,6 +167,29 @@ void es_warn(enum es_warning w, const char *format, ...) {
     va_start(args, format);
     give(es_audience(), w, format, args);
     va_end(args);
+}
+
+void es_caution(enum es_warning w, const char *format, ...) {
+    va_list args;
+    assert(table[w].doubts_result);
+    if (!es_wants_caution(w))
+        return;
+    va_start(args, format);
+    give(es_audience(), w, format, args);
+    va_end(args);
+}
+
+void es_hint(const char *format, ...) {
+    const struct es_audience *a = es_audience();
+    char text[ES_WARNING_ROOM] = "hint: ";
+    const size_t len = strlen(text);
+    va_list args;
+    if (!a->is_watched || !a->show)
+        return;
+    va_start(args, format);
+    vsnprintf(text + len, sizeof text - len, format, args);
+    va_end(args);
+    a->show(a->context, ES_WARN_UNNAMED, text);
 }
 
 /* Returns whether the audience has heard this format before. */

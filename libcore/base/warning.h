@@ -1,7 +1,15 @@
-/* warning.h: the one path of all warnings.
+/* warning.h: the one path of all warnings and hints.
  *
  * A warning goes to the audience of the thread that gives it, which is whoever waits for the result: a tool, a request, an SQL
- * statement or a call from Python. The audience decides whether it is shown, and whether it makes the work fail. */
+ * statement or a call from Python. The audience decides whether it is shown, and whether it makes the work fail.
+ *
+ * The less certain a doubt is, the fewer hear it, so that a correct job stays silent and keeps its status:
+ *
+ *   es_warn()      the command cannot be meant, or the result is flawed     everybody
+ *   es_caution()   the result probably misleads                             a person, and a strict audience
+ *   es_hint()      the result is true, but something else may be meant      a person
+ *
+ * The first two can make the work fail, so they follow from the command or from the events that were read, never from a sample. */
 #ifndef ES_BASE_WARNING_H
 #define ES_BASE_WARNING_H
 
@@ -69,6 +77,19 @@ void es_warn_once(enum es_warning w, const char *format, ...) __attribute__((for
 void es_warn_to(void (*tell)(void *context, const char *text), void *context, enum es_warning w, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));
 
+/* Returns whether a person reads the messages as they appear: standard error is a terminal, here or at the client, or the
+ * command was asked to explain itself, as the web page does. Ask before any work that only serves a hint. */
+bool es_is_watched(void);
+
+/* Returns whether es_caution() would be heard. Ask before any work that only serves it. */
+bool es_wants_caution(enum es_warning w);
+
+/* Like es_warn(), but only for a person and for a strict audience. */
+void es_caution(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Shows "hint: TEXT" if a person is watching. A hint has no name, and never makes the work fail. */
+void es_hint(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /* The events that a warning is about. Zero: none. */
 struct es_event_count {
     uint64_t count, first_position;
@@ -90,6 +111,7 @@ struct es_audience {
     void *context;
     uint64_t silenced;
     bool is_strict;
+    bool is_watched;
     bool sums_up; /* it waits for one answer, which may take many cursors */
     bool follows; /* it acts on each event, so if it is strict, it must hear of a doubt before it gets the next one */
 
