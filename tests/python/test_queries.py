@@ -1,6 +1,8 @@
 """Queries against esdb-read, conditions with a position, and what a program learns of removed events."""
 
+import copy
 import json
+import pickle
 import shlex
 import shutil
 import subprocess
@@ -56,6 +58,19 @@ def test_a_query_selects_what_the_tool_selects(store, options, query):
     assert positions(store.read(query)) == expected
     assert positions(store.read(query, reverse=True)) == expected[::-1]
     assert store.fold(query, reduce='. + 1', init=0).value == len(expected)
+    assert positions(store.read(pickle.loads(pickle.dumps(query)))) == expected
+
+
+def test_a_pickled_query_keeps_its_relative_time_and_what_an_iterator_gave(store):
+    pickled = pickle.dumps(Query(iter(['a']), until='now', select='.position > $n', args={'n': 2}))
+    tool(store, 'esdb-append -q -t Later --no-data a')
+    assert positions(store.read(pickle.loads(pickled))) == [4, 6]
+
+
+def test_a_store_says_how_to_open_it_in_a_worker(store):
+    with raises(TypeError, match=r'open Store\(.*\) in the worker'):
+        pickle.dumps(store)
+    assert positions(copy.copy(store).read('a')) == [0, 2, 4, 6]
 
 
 def test_log_time_only_reads_no_date_in_a_message(esdb_store):

@@ -6,7 +6,7 @@ structure itself, so only a copy of a structure needs care: see encode_query().
 
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from ctypes import c_uint64, c_void_p, pointer
+from ctypes import c_uint64, c_void_p, pointer, string_at
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
@@ -125,8 +125,49 @@ class Query:
             raise UsageError("invert needs a filter")
         q.match = _match(match, special | {"$parse": parse})  # only now, since it is no filter
 
+    def __getstate__(self) -> dict[str, Any]:
+        """Pickles what the arguments have become, so that a time such as "-2h" is the same in every process."""
+        return vars(self) | {"_native": _flatten(self._native), "_link": _flatten(self._link)}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        self._native = _rebuild(c.Query, state["_native"])
+        self._link = None if state["_link"] is None else _rebuild(c.Text, state["_link"])
+
 
 Selection = Query | str | UUID
+
+# The arrays of a struct esdb_query, and the fields that hold their lengths.
+_COUNTS = {"streams": "stream_count", "types": "type_count", "ids": "id_count", "where": "where_count", "tags": "tag_count"}
+
+
+def _flatten(value: Any) -> Any:
+    """Turns a native query, or a part of one, into values without pointers."""
+    if isinstance(value, c.Text):
+        address = c_void_p.from_buffer(value).value
+        return None if address is None else string_at(address, value.len)
+    if not hasattr(value, "_fields_"):
+        return value
+    fields = {}
+    for name, _ in value._fields_:
+        field = getattr(value, name)
+        if name in _COUNTS:
+            fields[name] = [_flatten(field[i]) for i in range(getattr(value, _COUNTS[name]))]
+        else:
+            fields[name] = _flatten(field)
+    return fields
+
+
+def _rebuild(kind: Any, value: Any) -> Any:
+    """Reverses _flatten() for a value of the ctypes type `kind`."""
+    if kind is c.Text:
+        return c.Text() if value is None else c.Text(value, len(value))
+    if isinstance(value, dict):
+        return kind(*(_rebuild(field_kind, value[name]) for name, field_kind in kind._fields_))
+    if isinstance(value, list):
+        array_type = kind._type_ * len(value)
+        return array_type(*(_rebuild(kind._type_, item) for item in value)) if value else None
+    return value
 
 
 def _names(argument: str, names: Ids) -> tuple[Any, int]:

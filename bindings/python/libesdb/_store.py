@@ -219,6 +219,15 @@ class Store:
     def __exit__(self, *exception: object) -> None:
         self.close()
 
+    def __getstate__(self) -> object:
+        raise TypeError(f"a Store cannot be pickled; pass its path, and open Store({self.path!r}) in the worker")
+
+    def __copy__(self) -> Self:
+        """A shallow copy stays in this process, so it can share the handles."""
+        copy = object.__new__(type(self))
+        vars(copy).update(vars(self))
+        return copy
+
     def append(
         self,
         stream: str | UUID,
