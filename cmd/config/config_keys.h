@@ -49,10 +49,10 @@ bool cmd_key_explain_unknown(const char *name, char out[CMD_KEY_ROOM]);
 bool cmd_is_absolute(const char *value);
 
 static inline bool cmd_is_true(const char *value) {
-    return es_has_word("true True yes on", value);
+    return es_has_word("true True TRUE yes Yes YES on On ON", value);
 }
 static inline bool cmd_is_false(const char *value) {
-    return es_has_word("false False no off", value);
+    return es_has_word("false False FALSE no No NO off Off OFF", value);
 }
 
 #endif
