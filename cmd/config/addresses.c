@@ -32,7 +32,7 @@ static void parse_unix(struct cmd_address *a, struct es_buffer *url) {
 }
 
 /* A path of one segment is the name of a store. A longer one is taken as it is, for a proxy that adds a prefix. */
-static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
+static void parse_url(struct cmd_address *a, struct es_buffer *url) {
     const char *host = strstr(a->text, "://") + 3, *path = strchrnul(host, '/');
     size_t len = strlen(path);
 
@@ -42,8 +42,9 @@ static void parse_url(const struct cmd_address *a, struct es_buffer *url) {
         cmd_usage_error("%s: expected https://HOST[:PORT][/NAME]", a->text);
     while (len > 0 && path[len - 1] == '/')
         len--;
-    es_buffer_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text,
-                     len > 0 && !memchr(path + 1, '/', len - 1) ? "/stores" : "", (int)len, path);
+    a->has_store_name = len > 0 && !memchr(path + 1, '/', len - 1);
+    es_buffer_printf(url, "%.*s%s%.*s", (int)(path - a->text), a->text, a->has_store_name ? "/stores" : "", (int)len,
+                     path);
 }
 
 /* All of the order is random, so that the clients of a server that fails are spread, too. */

@@ -8,12 +8,13 @@
 #define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
 
 struct cmd_address {
-    char *text;         /* as it was given */
-    char *url;          /* of the store's routes, without a final slash */
-    char *socket;       /* NULL: TCP */
-    bool is_identified; /* it has answered with the store's id since it last failed */
-    unsigned overtaken; /* times that another has answered first since it last did */
-    bool was_cut_short; /* its last attempt has ended so */
+    char *text;          /* as it was given */
+    char *url;           /* of the store's routes, without a final slash */
+    char *socket;        /* NULL: TCP */
+    bool has_store_name; /* its path has one part, which was taken for the name of a store */
+    bool is_identified;  /* it has answered with the store's id since it last failed */
+    unsigned overtaken;  /* times that another has answered first since it last did */
+    bool was_cut_short;  /* its last attempt has ended so */
 };
 
 #define CMD_RANDOM_ORDER "random:" /* before a list of addresses */

@@ -178,6 +178,8 @@ static const char *meaning_of(unsigned status) {
         return "it refuses this client";
     case 404:
     case 405:
+        if (cmd_address()->has_store_name)
+            return "no store has this name; if the path is a proxy's prefix, end it with '/.'";
         return "no store is served at this address";
     case 414:
     case 431:

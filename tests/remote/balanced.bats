@@ -138,3 +138,15 @@ balance() {
     run -2 esdb-read -S "$FIRST,random:$SECOND" s
     assert_output --partial 'random: belongs before the first address only'
 }
+
+# bats test_tags=connection
+@test "a prefix of one part is taken for a store's name, and the advice for that works" {
+    needs_built esdb-httpd
+    listen FIRST esdb-httpd --listen 127.0.0.1:0
+    balance /esdb "$FIRST"
+    run ! esdb-read -S "$FRONT/esdb/" s --count
+    assert_output --partial "if the path is a proxy's prefix, end it with '/.'"
+    events 3 s | esdb-append -q -S "$FRONT/esdb/."
+    run -0 esdb-read -S "$FRONT/esdb/." s --count
+    assert_output 3
+}

@@ -2,7 +2,7 @@
 
 It speaks HTTP/1.0 to the servers, and refuses bodies of more than 1 MiB. RULE chooses the server. turns: one after the other.
 apart: the first for runs, the last for their input, as when connections are counted. A number: none; the answer is a page with
-that status."""
+that status. A path, such as /esdb: the first, which is served under that prefix."""
 import http.server
 import itertools
 import select
@@ -19,6 +19,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if rule.isdigit() or len(body) > 1 << 20:
             self.send_error(int(rule) if rule.isdigit() else 413)
             return
+        if rule.startswith("/"):
+            if not self.path.startswith(rule + "/"):
+                self.send_error(404)
+                return
+            self.path = self.path.removeprefix(rule)
         port = next(turns) if rule == "turns" else ports[-1 if "/tools/input" in self.path else 0]
         headers = "".join(f"{name}: {value}\r\n" for name, value in self.headers.items())
         with socket.create_connection(("127.0.0.1", port)) as server:
