@@ -18,7 +18,7 @@ static const struct es_option options[] = {
     {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
     {0, "before", "TIME", "delete: the archives of STREAMs that end before TIME, such as -365d", .actions = "delete",
-     .flags = ES_SINCE_1_0},
+     .flags = ES_SINCE_1_0, .other_names = "--older-than"},
     {0, "dry-run", NULL, "delete --before: only list the archives", .actions = "delete", .flags = ES_SINCE_1_0},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},

@@ -15,10 +15,11 @@
 
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
-    {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output"},
+    {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output",
+     .other_names = "--output --out --file -f"},
     {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
-     .flags = ES_NEWER},
+     .flags = ES_NEWER, .other_names = "--gzip --zstd -z"},
     {0, "verify", NULL, .help = "check a backup against its manifest"},
     {0, "check", "AGE", "exit 9 if the store's backup is older than AGE", .flags = ES_NEWER},
     {'q', "quiet", NULL, .help = "print no summary"},

@@ -17,9 +17,10 @@
 
 enum action { APPEND, READ, TAIL, FLOOR };
 static const struct es_option load_options[] = {
-    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1",
-     .actions = "append tail floor"},
-    {0, "events", "N", .help = "total number of events; default 10000 (read 100000, tail 1000)"},
+    {'w', "writers", "N", "append, tail, floor: number of writing processes; default 1", .actions = "append tail floor",
+     .other_names = "--clients --threads --concurrency -c"},
+    {0, "events", "N", .help = "total number of events; default 10000 (read 100000, tail 1000)",
+     .other_names = "--requests --count -n"},
     {0, "size", "BYTES", .help = "size of an event's data, or of a write for floor (the disk baseline); default 250"},
     {0, "batch", "N", "append: events per append; default 1", .actions = "append"},
     {0, "streams", "N", "append, read, tail: number of streams; default 100", .actions = "append read tail"},

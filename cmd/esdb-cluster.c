@@ -12,14 +12,16 @@ static const struct es_option options[] = {
      .actions = "status, members, health, check and watch"},
     {0, "healthy", NULL, "wait: until every configured node is a voter and up to date", .actions = "wait"},
     {0, "deep", NULL, "check: find the first frame in which logs differ", .flags = ES_NEWER, .actions = "check"},
-    {0, "watch", NULL, "check: keep checking, and print each change", .flags = ES_NEWER, .actions = "check"},
+    {0, "watch", NULL, "check: keep checking, and print each change", .flags = ES_NEWER, .actions = "check",
+     .other_names = "--follow -f -w"},
     {0, "interval", "TIME", "check --watch: the pause between checks; default 2s", .flags = ES_NEWER,
      .actions = "check"},
     {0, "nodes", NULL, "watch: also print changes in the state of each node", .flags = ES_NEWER, .actions = "watch"},
     {0, "exec", NULL, "watch, check --watch: run the COMMAND after -- for each change, with JSON on stdin",
      .flags = ES_NEWER, .actions = "check and watch"},
     {0, "wait", NULL, "add, remove: wait until the change is complete", .actions = "add and remove"},
-    {0, "replica", NULL, "invite: the node gets all events, but never votes", .flags = ES_NEWER, .actions = "invite"},
+    {0, "replica", NULL, "invite: the node gets all events, but never votes", .flags = ES_NEWER, .actions = "invite",
+     .other_names = "--learner --non-voter"},
     {0, "expires", "TIME", "invite, replace: how long the invitation is valid; default 1h", .flags = ES_NEWER,
      .actions = "invite and replace"},
     {0, "force", NULL, "remove, replace: proceed even if the node may have the only copy of an archive",
@@ -129,8 +131,8 @@ static const struct action *parse(struct cluster_request *r, struct cmd_args *ar
         r->interval_ms = cmd_milliseconds_in("interval", 100, 24 * 3600000, 2000, "must be between 100ms and 1d");
     if (cmd_has("exec"))
         take_command(r, args);
-    const struct action *a = &actions[cmd_find_action(args, actions, sizeof actions / sizeof *actions, sizeof *actions,
-                                                      " (to create a cluster, see esdb-raftd(8))")];
+    const struct action *a =
+        &actions[CMD_FIND_ACTION_WITH_HINT(args, actions, " (to create a cluster, see esdb-raftd(8))")];
 
     check_usage(a, args);
     if (r->command && a->run == cmd_cluster_check && !r->interval_ms)

@@ -13,7 +13,7 @@
 #include "cmd/options/memory_settings.h"
 
 static const struct es_option options[] = {
-    {'a', "all", NULL, .help = "include values that are overridden"},
+    {'a', "all", NULL, .help = "include values that are overridden", .other_names = "--defaults"},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };

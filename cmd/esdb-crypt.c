@@ -9,7 +9,8 @@
 static const struct es_option options[] = {
     {0, "keys", "DIR", .help = "the key directory (default: $ESDB_CRYPT_KEYS)"},
     {0, "master", "FILE", .help = "the master key (default: $ESDB_CRYPT_MASTER)"},
-    {0, "subject", "PATH", "the id of the person whose fields follow; repeatable", .actions = "encrypt"},
+    {0, "subject", "PATH", "the id of the person whose fields follow; repeatable", .actions = "encrypt",
+     .other_names = "--user"},
     {0, "field", "PATH", "encrypt this value; repeatable", .actions = "encrypt"},
     {0, "optional", "PATH", "the same for a value that may be absent", .actions = "encrypt"},
     {0, "force", NULL, "with destroy: even if the subject has no key here", .actions = "destroy"},

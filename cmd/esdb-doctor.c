@@ -12,12 +12,13 @@
 #define MAX_WAIT_US HOUR_US
 
 static const struct es_option options[] = {
-    {0, "deep", NULL, .help = "also read every byte of the log, the archives and the named backups"},
+    {0, "deep", NULL, .help = "also read every byte of the log, the archives and the named backups",
+     .other_names = "--full --all"},
     {0, "backup", "WHERE", .help = "also check this backup, and use it in advice; repeatable"},
     {0, "archive", "WHERE", .help = "also check the archives in this directory, exec:CMD or file:URL; repeatable"},
     {0, "max-age", "AGE", .help = "how late backups, scavenges and signed checkpoints may be; default 2d"},
     {0, "max-wait", "AGE", .help = "how long an event may wait for a subscription or a link; default 1h"},
-    {0, "skip", "CHECK", .help = "leave out a check, such as parked; repeatable"},
+    {0, "skip", "CHECK", .help = "leave out a check, such as parked; repeatable", .other_names = "--ignore --exclude"},
     {'q', "quiet", NULL, .help = "print problems only"},
     {0, "json", NULL, .help = "print one JSON object per line"},
     {0},

@@ -19,7 +19,8 @@
 
 static const struct es_option options[] = {
     {'v', "events", NULL, .help = "also print a line for each event, index entry or key"},
-    {'b', "bytes", "A..B", .help = "explain the bytes from offset A to B field by field (0x for hexadecimal)"},
+    {'b', "bytes", "A..B", .help = "explain the bytes from offset A to B field by field (0x for hexadecimal)",
+     .other_names = "--hex -x"},
     {'a', "all", NULL, .help = "with a store: also print the file 'head', indexes and tables"},
     {0, "json", NULL, .help = "print JSON objects, one per line, with all details"},
     {0},

@@ -13,18 +13,16 @@ static const struct cmd_tool tool = {
                 "[options] --all\n"
                 "--merge | --finalize-only [options] <STATES",
     .summary = "fold events into state",
-    .main_options = "per-stream reduce sum name all type as-of store",
+    .main_options = "init per-stream reduce sum upto save-snapshot type store",
     .examples = "esdb-fold orders-1\n"
-                "# state and version, for an append that expects it\n"
-                "esdb-fold --per-stream orders-1\n"
+                "# the state of each stream, with the version that an append can expect\n"
+                "esdb-fold --per-stream 'orders-*'\n"
                 "# a reducer of your own\n"
                 "esdb-fold --reduce '.n += 1 | .last = $event.event_type' orders-1\n"
                 "esdb-fold --sum '.data.total' 'orders-*' -t OrderPlaced\n"
                 "esdb-fold --count '.data.total > 10' --all\n"
                 "# an earlier state\n"
                 "esdb-fold --upto 0 orders-1\n"
-                "# a line for each stream, in one pass over the log\n"
-                "esdb-fold --per-stream 'orders-*'\n"
                 "# fold each stream, then merge the states\n"
                 "esdb-fold --per-stream --no-finalize 'o-*' | jq -c .state | esdb-fold --merge\n"
                 "# a projection: each run continues where the last one stopped\n"

@@ -14,7 +14,8 @@
 #define TIMEOUT_MS 60000
 
 static const struct es_option listen_options[] = {
-    {0, "listen", "ADDRESS", .help = "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480"},
+    {0, "listen", "ADDRESS", .help = "ADDRESS:PORT (port 0: any) or unix:PATH; repeatable; default 127.0.0.1:7480",
+     .other_names = "--port --bind --host --address --addr -p -l"},
     {0, "stores", NULL, .help = "serve the stores of config.yaml, each under /stores/NAME/"},
     {0, "tls-cert", "FILE", .help = "serve HTTPS with this certificate chain, in PEM"},
     {0, "tls-key", "FILE", .help = "its private key, in PEM"},
@@ -25,10 +26,11 @@ static const struct es_option listen_options[] = {
     {0},
 };
 static const struct es_option access_options[] = {
-    {0, "allow-origin", "ORIGIN", .help = "let pages of this origin call the server (CORS); repeatable"},
+    {0, "allow-origin", "ORIGIN", .help = "let pages of this origin call the server (CORS); repeatable",
+     .other_names = "--cors"},
     {0, "read-only", NULL, .help = "refuse everything that would change a store"},
     {0, "insecure-no-tls", NULL, .help = "serve other hosts without TLS, as behind a proxy"},
-    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything"},
+    {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything", .other_names = "--no-auth"},
     {0},
 };
 static const struct es_option audit_options[] = {

@@ -14,12 +14,15 @@
 static const struct es_option options[] = {
     {0, "segment-size", "SIZE", .help = "size of a log file, 64K .. 1G; default 128M"},
     {0, "shared", "WHO", .help = "group: let the directory's group append, too (like git init --shared=group)"},
-    {0, "durability", "HOW", .help = "fsync (default), or none: never sync, for throw-away stores"},
+    {0, "durability", "HOW", .help = "fsync (default), or none: never sync, for throw-away stores",
+     .other_names = "--no-sync --no-fsync --fsync --sync"},
     {0, "store-id", "UUID", .help = "UUID of the store; default: random"},
     {0, "max-age", "AGE", "retention policy for all streams: older events may be removed: 90d, 12h; 0: no limit",
-     .flags = ES_NEWER},
-    {0, "max-count", "N", "likewise: all but the newest N events may be removed; 0: no limit", .flags = ES_NEWER},
-    {0, "if-missing", NULL, .help = "succeed without changes if the store exists"},
+     .flags = ES_NEWER, .other_names = "--retention --ttl"},
+    {0, "max-count", "N", "likewise: all but the newest N events may be removed; 0: no limit", .flags = ES_NEWER,
+     .other_names = "--keep --max-events"},
+    {0, "if-missing", NULL, .help = "succeed without changes if the store exists",
+     .other_names = "--if-not-exists --exist-ok --force -f -p"},
     {0, "from-log", NULL, .help = "recreate a missing store.yaml from the log"},
     {0, "json", NULL, .help = "print a JSON object about the store"},
     {0},
@@ -136,7 +139,7 @@ int main(int argc, char **argv) {
     policy.max_count = cmd_number("max-count", 0);
     from_log = cmd_has("from-log");
     if (args.count > 1)
-        cmd_usage_error("only one store is allowed");
+        cmd_usage_error("only one store is allowed; run esdb-init once for each");
     if (args.count == 1 && cmd_store_given())
         cmd_usage_error("-S and PATH are mutually exclusive");
     if (args.count == 1 && args.operands[0][0] == '\0')
@@ -150,7 +153,9 @@ int main(int argc, char **argv) {
     rc = from_log ? esdb_create_from_log(path, &settings, &err) : esdb_create(path, &settings, &err);
     exists = rc == -EEXIST && is_store(path);
     if (rc == -EEXIST && !(exists && cmd_has("if-missing"))) {
-        cmd_message("%s: %s", path, exists ? "already an event store" : "not an empty directory");
+        cmd_message("%s: %s", path,
+                    exists ? "already an event store; --if-missing accepts that"
+                           : "not an empty directory; name a new directory for the store");
         return cmd_finish(ES_EXIT_USAGE);
     }
     if (rc != 0 && !exists)

@@ -8,7 +8,8 @@
 static const struct es_option options[] = {
     {0, "key", "FILE", "sign with this key file, from esdb-token keygen", .actions = "checkpoint"},
     {0, "new-history", NULL, "sign even if the key has signed another history", .actions = "checkpoint"},
-    {0, "signer", "DID", "the public key that you trust; repeatable", .actions = "verify and check"},
+    {0, "signer", "DID", "the public key that you trust; repeatable", .actions = "verify and check",
+     .other_names = "--public-key"},
     {0, "checkpoint", "FILE", "prove against this signed checkpoint; default: the newest", .flags = ES_ONCE,
      .actions = "prove"},
     {0, "extends", "FILE", "the earlier checkpoint of a consistency proof", .flags = ES_ONCE,

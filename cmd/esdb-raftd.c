@@ -15,18 +15,22 @@
 #define LISTEN "0.0.0.0:7411"
 
 static const struct es_option options[] = {
-    {'c', "config", "FILE", .help = "the node's configuration in YAML (required, except with --join)"},
-    {0, "bootstrap", NULL, .help = "bootstrap the store: this node becomes the first voter (on one node, once)"},
+    {'c', "config", "FILE", .help = "the node's configuration in YAML (required, except with --join)",
+     .other_names = "--id --node --node-id --name --peers --peer --port --bind --advertise"},
+    {0, "bootstrap", NULL, .help = "bootstrap the store: this node becomes the first voter (on one node, once)",
+     .other_names = "--init --single"},
     {0, "expect", "NODES", "form a cluster once all these nodes (a,b,c) run with this list and have no store",
-     .flags = ES_NEWER},
+     .flags = ES_NEWER, .other_names = "--bootstrap-expect --initial-cluster"},
     {0, "join", "FILE", "join with an invitation from esdb-cluster invite; creates configuration and key",
      .flags = ES_NEWER},
     {0, "listen", "HOST:PORT", "with --join: the address for a new configuration; default " LISTEN, .flags = ES_NEWER},
     {0, "rejoin", NULL, .help = "start over: set the store aside and fetch everything from the other nodes"},
-    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", .flags = ES_NEWER},
+    {0, "recover", NULL, "continue with this node's log after the majority is lost for good", .flags = ES_NEWER,
+     .other_names = "--force-new-cluster"},
     {0, "without", "NODES", "with --recover: the lost nodes, separated by commas", .flags = ES_NEWER},
     {0, "log", "FORM", .help = "format of messages on stderr: plain (default) or json"},
-    {0, "check-config", NULL, .help = "check configuration and key, print the node's public key, and exit"},
+    {0, "check-config", NULL, .help = "check configuration and key, print the node's public key, and exit",
+     .other_names = "--dry-run --test -t"},
     {0, "keygen", "FILE", .help = "create a secret key in FILE (mode 0600), print its public key, and exit"},
     {0},
 };
@@ -50,9 +54,19 @@ static const struct cmd_tool tool = {
                 "esdb-raftd -c /etc/esdb/orders.yaml --rejoin\n"
                 "# On the survivor, when two of three hosts will never return\n"
                 "esdb-raftd -c /etc/esdb/orders.yaml --recover --without b,c",
-    .notes = "Appends on any host are forwarded to the leader and acknowledged when a majority of the nodes has them "
-             "on disk.\n"
-             "Reading always uses the files on the local host. SIGHUP reloads the configuration.",
+    .notes =
+        "Appends on any host are forwarded to the leader and acknowledged when a majority of the nodes has them "
+        "on disk.\n"
+        "Reading always uses the files on the local host. SIGHUP reloads the configuration.\n"
+        "\n"
+        "This configuration is enough for the first node. --keygen creates its key file. For a new store, store_id is\n"
+        "any UUID; for an existing one, it is the id that esdb-stat shows.\n"
+        "  node: a\n"
+        "  store: orders\n"
+        "  store_id: 0198c0de-0000-7000-8000-000000000001\n"
+        "  key_file: orders.key\n"
+        "  listen: 127.0.0.1:7411\n"
+        "Start it with --bootstrap. Other nodes get their configuration from esdb-cluster invite and --join.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7),
 };
@@ -209,7 +223,7 @@ static void check_usage(const struct request *r) {
     if (r->new_key && (r->file || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
         cmd_usage_error("--keygen cannot be combined with other options");
     if (!r->new_key && !r->file && !r->invitation)
-        cmd_usage_error("missing --config");
+        cmd_usage_error("missing --config FILE, which names the node, its store and its address; --help shows one");
     if (r->check + r->bootstrap + r->rejoin + r->recover > 1)
         cmd_usage_error("--check-config, --bootstrap, --rejoin and --recover are mutually exclusive");
     if (r->invitation && (r->check || r->bootstrap || r->recover))
@@ -219,6 +233,9 @@ static void check_usage(const struct request *r) {
             "--expect cannot be combined with --keygen, --check-config, --bootstrap, --rejoin, --recover or --join");
     if (r->recover != (r->without != NULL))
         cmd_usage_error(r->recover ? "--recover: name the lost nodes with --without" : "--without requires --recover");
+    if (r->invitation && !exists(r->invitation) && rd_address_parse(r->invitation, &address))
+        cmd_usage_error(
+            "--join takes a file, not an address; create it on a member with: esdb-cluster invite NAME >FILE");
     if (r->listen && !r->invitation)
         cmd_usage_error("--listen can only be used with --join; otherwise, set listen in the configuration");
     if (r->listen && (!rd_address_parse(r->listen, &address) || address.port == 0))
@@ -249,7 +266,9 @@ int main(int argc, char **argv) {
             cmd_usage_error("--log: invalid value '%s'; use plain or json", g->value);
     }
     if (args.count > 0)
-        cmd_usage_error("unexpected operand '%s'", args.operands[0]);
+        cmd_usage_error(
+            "unexpected operand '%s'; start a node with -c FILE, or ask a running one with esdb-cluster status",
+            args.operands[0]);
     check_usage(&r);
     int rc = rd_crypto_begin(&err);
     if (rc < 0)

@@ -32,6 +32,8 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge\n"
                 "# show what would be removed from each order\n"
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
+                "# remove the events of a log that are older than 30 days\n"
+                "esdb-scavenge --before -30d --no-require-snapshot 'logs-*'\n"
                 "# once, for a store of esdb 0.3, when no such version uses it any more\n"
                 "esdb-scavenge --upgrade\n"
                 "# nightly: status 9 then means an unfinished erasure, or too large a store\n"
@@ -154,7 +156,8 @@ static void check_erasing(int patterns) {
     if (cmd_has("dry-run") && cmd_has("compress"))
         cmd_usage_error("--compress has no effect with --erase --dry-run");
     if (patterns > 0)
-        cmd_usage_error("--erase and a PATTERN are mutually exclusive");
+        cmd_usage_error(
+            "--erase and a PATTERN are mutually exclusive; give only the event id, or use --erase-selected");
 }
 
 static void check_selection(const struct cmd_scavenge_request *q, char *const *operands, int patterns) {

@@ -8,6 +8,7 @@
 #include "cmd/snapshot/snapshot_actions.h"
 #include "format/text/utf8.h"
 #include "libcore/base/json_object.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
 #include "libcore/options/value.h"
 
@@ -66,12 +67,20 @@ static void add_metadata(struct cmd_snapshot_request *r, const struct cmd_given 
 static void check(const struct cmd_snapshot_request *r, const struct cmd_args *args) {
     const char *name = actions[r->action];
 
+    if (args->count < 2 && r->action == LIST)
+        cmd_usage_error(
+            "list: missing STREAM; to find those with snapshots, run: esdb-stream list --system '$snapshot:*'");
     if (args->count < 2 || args->operands[1][0] == '\0')
         cmd_usage_error("%s: missing STREAM", name);
+    if (args->count > 2 && r->action == SAVE)
+        cmd_usage_error(
+            "save: only one STREAM is allowed; the state comes from standard input: save --version N STREAM <FILE");
     if (args->count > 2)
         cmd_usage_error("%s: only one STREAM is allowed", name);
     if (r->action == SAVE && !cmd_has("version"))
-        cmd_usage_error("save: missing --version N");
+        cmd_usage_error(
+            "save: missing --version N; to compute the state and save it, run: esdb-fold --save-snapshot %s",
+            ES_SHELL_WORD(args->operands[1]));
     if (r->action == PRUNE && !cmd_has("keep"))
         cmd_usage_error("prune: missing --keep N");
     if (cmd_has("keep") && r->keep == 0)
@@ -93,6 +102,8 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
     for (const struct cmd_given *g = cmd_first("metadata"); g; g = cmd_next(g))
         add_metadata(r, g);
     r->action = (enum cmd_snapshot_action)CMD_FIND_ACTION(args, actions);
+    if (cmd_has("version") && es_has_word(cmd_find_option("at")->actions, actions[r->action]))
+        cmd_usage_error("--version can only be used with save, not with %s; use --at VERSION", actions[r->action]);
     cmd_check_action_options(actions[r->action]);
     cmd_take_link_operand(args, 1);
     check(r, args);

@@ -85,13 +85,13 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (after && (after[0] == '/' || (count > 1 && strchr(after, '/'))))
         cmd_usage_error("set: write --archive=%s for a directory, or put a PATTERN like this before --archive",
                         ES_SHELL_WORD(after));
-    if (actions[r->action].max && count > actions[r->action].max)
-        cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
+    if (actions[r->action].max && count > actions[r->action].max)
+        cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == SET && has_setting(r) != (count > 0))
         cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count, --max-size or --archive"
-                                  : "set: missing PATTERN");
+                                  : "set: missing PATTERN; '*' means all streams");
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
         cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
@@ -127,7 +127,8 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->expected = ESDB_ANY;
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
-    r->action = (enum cmd_stream_action)CMD_FIND_ACTION(args, actions);
+    r->action = (enum cmd_stream_action)CMD_FIND_ACTION_WITH_HINT(
+        args, actions, " (esdb-append creates a stream, and esdb-read prints its events)");
     cmd_check_action_options(actions[r->action].name);
     cmd_refuse_both("archive", "no-archive");
     cmd_refuse_both("regex", "literal");

@@ -60,7 +60,7 @@ static const struct action {
     [CHECK] = {"check", cmd_sub_show, 0, INT_MAX, NULL},
     [EXISTS] = {"exists", cmd_sub_exists, 1, INT_MAX, "NAME"},
     [ACK] = {"ack", cmd_sub_move, 2, 2, "NAME and POSITION"},
-    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME"},
+    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME, or start or end"},
     [REMOVE] = {"remove", cmd_sub_remove, 1, INT_MAX, "NAME"},
     [PARKED] = {"parked", cmd_sub_parked, 2, INT_MAX, "action (list, show, retry, drop) and NAME"},
 };
@@ -68,12 +68,17 @@ static const struct action {
 static void check(const struct sub_request *r, int count) {
     const struct action *a = &actions[r->action];
 
-    if (cmd_foreign_option(a->name) || (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given())))
-        cmd_usage_error("%s does not take this option; see --help", a->name);
+    cmd_check_action_options(a->name);
+    if (r->action == PARKED && cmd_has("all"))
+        cmd_usage_error("parked: --all selects streams; use --every for all parked events");
+    if (r->action != CREATE && (cmd_selection_given(0) || cmd_range_given()))
+        cmd_usage_error("streams and filters can only be used with create, not with %s", a->name);
     if (count < a->min)
         cmd_usage_error("%s: missing %s", a->name, a->needs);
+    if (count > a->max && r->action == LIST)
+        cmd_usage_error("list: too many arguments; use info NAME for one subscription");
     if (count > a->max)
-        cmd_usage_error("%s: too many arguments", a->name);
+        cmd_usage_error("%s: too many arguments; give only %s", a->name, a->needs);
     if (r->action == CHECK && r->has_warn && r->has_max && r->warn > r->max)
         cmd_usage_error("--warn is greater than --max");
     if (r->has_warn && !cmd_has("nagios"))
@@ -92,7 +97,8 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
     r->max = cmd_number("max", 0);
     r->has_warn = cmd_has("warn");
     r->warn = cmd_number("warn", 0);
-    r->action = (enum sub_action)CMD_FIND_ACTION(args, actions);
+    r->action =
+        (enum sub_action)CMD_FIND_ACTION_WITH_HINT(args, actions, " (esdb-tail --name NAME delivers the events)");
     check(r, args->count - 1);
     if (r->action != CREATE)
         return;

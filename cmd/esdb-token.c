@@ -9,8 +9,9 @@
 static const struct es_option signing_options[] = {
     {0, "key", "FILE", "sign with this key file (default: $ESDB_KEY_FILE)", .actions = "issue delegate"},
     {0, "allow", "ACTION=RESOURCE", "add a grant; repeatable (default: all of the key's delegation)",
-     .actions = "issue delegate"},
-    {0, "ttl", "DURATION", "lifetime, such as 90s, 15m, 12h or 30d (default: 15m)", .actions = "issue delegate"},
+     .actions = "issue delegate", .other_names = "--scope --grant"},
+    {0, "ttl", "DURATION", "lifetime, such as 90s, 15m, 12h or 30d (default: 15m)", .actions = "issue delegate",
+     .other_names = "--expires --expires-in --lifetime"},
     {0, "not-before", "TIME", "begin the lifetime at TIME (default: now)", .actions = "issue delegate"},
     {0, "facts", "JSON", "add an object with notes of your own", .actions = "issue delegate"},
     {0, "to", "DID", "with delegate: the key that receives the grants", .actions = "delegate"},

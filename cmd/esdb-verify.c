@@ -10,10 +10,12 @@
 #include "libcore/repair/from_backup.h"
 
 static const struct es_option options[] = {
-    {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers"},
+    {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers",
+     .other_names = "--fix"},
     {0, "from-backup", "WHERE", "with --repair: take what is damaged or missing from this backup",
      .flags = ES_SINCE_0_4},
-    {0, "rebuild", NULL, .help = "rebuild the file 'head', indexes and tables from the log"},
+    {0, "rebuild", NULL, .help = "rebuild the file 'head', indexes and tables from the log",
+     .other_names = "--reindex"},
     {0, "restore-quarantined", NULL, .help = "append complete events from quarantine/ again"},
     {'q', "quiet", NULL, .help = "print findings only, without a summary"},
     {0, "json", NULL, .help = "print one JSON object per line"},

@@ -74,37 +74,29 @@ static const struct cmd_tool tool = {
 
 /* Names that other programs use for the same job. */
 static const struct {
-    const char *word, *here;
+    const char *words, *here;
 } elsewhere[] = {
-    {"ls", "stream list"},
-    {"list", "stream list"},
-    {"streams", "stream list"},
-    {"cat", "read --all"},
-    {"log", "read --all -r"},
-    {"write", "append"},
-    {"publish", "append"},
-    {"emit", "append"},
-    {"follow", "tail"},
-    {"watch", "tail"},
-    {"subscribe", "tail --name"},
-    {"consumer", "sub"},
-    {"create", "init"},
-    {"new", "init"},
-    {"rm", "stream delete"},
-    {"delete", "stream delete"},
-    {"status", "stat"},
-    {"info", "stat"},
-    {"df", "stat"},
-    {"fsck", "verify"},
-    {"check", "verify"},
+    {"ls list streams topics", "stream list"},
+    {"cat export", "read --all"},
+    {"log logs", "read --all -r"},
+    {"write publish emit add put insert produce send import", "append"},
+    {"follow watch", "tail"},
+    {"subscribe consume", "tail --name"},
+    {"consumer consumers subscription subscriptions", "sub"},
+    {"create new", "init"},
+    {"rm delete drop", "stream delete"},
+    {"status info df", "stat"},
+    {"fsck check repair", "verify"},
     {"health", "doctor"},
-    {"gc", "scavenge"},
-    {"vacuum", "scavenge"},
+    {"gc vacuum prune purge compact", "scavenge"},
     {"restore", "backup restore"},
     {"count", "read --count"},
-    {"query", "read"},
-    {"select", "read --select"},
+    {"query get show events", "read"},
+    {"select filter", "read --select"},
+    {"grep search find", "read --grep"},
+    {"state reduce aggregate", "fold"},
     {"projection", "fold --name"},
+    {"serve server ui", "httpd"},
 };
 
 static int unknown(const char *name) {
@@ -114,7 +106,7 @@ static int unknown(const char *name) {
             return cmd_finish(ES_EXIT_USAGE);
         }
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
-        if (strcmp(name, elsewhere[i].word) == 0) {
+        if (es_has_word(elsewhere[i].words, name)) {
             cmd_message("unknown tool '%s'; here that is: esdb %s", name, elsewhere[i].here);
             return cmd_finish(ES_EXIT_USAGE);
         }

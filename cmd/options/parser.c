@@ -2,21 +2,22 @@
 #include "cmd/options/parser.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <getopt.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "libcore/base/nearest_name.h"
+#include "cmd/options/advice.h"
 #include "libcore/options/common_options.h"
 
 const struct es_option cmd_help_options[] = {
     {'h', NULL, NULL, "print a short help", .id = CMD_OPT_HELP},
     {0, "help", "[options]", "print this help; with =options, list the options for programs", .id = CMD_OPT_HELP},
-    {0, "version", NULL, "print the version", .id = CMD_OPT_VERSION},
+    {0, "version", NULL, "print the version", .id = CMD_OPT_VERSION, .other_names = "-V"},
     {0},
 };
 
 #define OPTIONS_MAX 96
+#define TYPED_ROOM 256   /* for an option as it was typed; a message shows no more of it */
 #define VAL_BASE 0x10000 /* for a long option, getopt_long returns this plus its index */
 
 /* The groups of the tool in one list, and the tables that getopt_long needs. */
@@ -128,63 +129,45 @@ struct cmd_given *cmd_give(const struct es_option *row, const char *option, cons
 
 /* ---- parsing ---- */
 
-/* Rejects an option of other programs by naming the equivalent, if the tool has the option `needs`. */
-static void suggest(const char *word, size_t len) {
-    static const struct {
-        const char *word, *needs, *advice;
-    } habits[] = {
-        {"--follow", "count-by", "esdb-tail"},
-        {"-f", "count-by", "esdb-tail"},
-        {"-o", "output", "--output"},
-        {"--backwards", "reverse", "--reverse"},
-        {"--expected-version", "expect", "--expect"},
-    };
-
-    for (size_t i = 0; i < sizeof habits / sizeof *habits; i++)
-        if (fmt_text_is((struct esdb_text){word, len}, habits[i].word) && cmd_find_option(habits[i].needs))
-            cmd_usage_error("unknown option %s; use %s", habits[i].word, habits[i].advice);
+/* Copies "--NAME" from "--NAME=VALUE". */
+static const char *without_value(const char *word, char name[TYPED_ROOM]) {
+    snprintf(name, TYPED_ROOM, "%.*s", (int)strcspn(word, "="), word);
+    return name;
 }
 
-/* Rejects a long option by naming the one that is spelt nearly the same, if a person reads the message. */
-static void suggest_nearest(const char *word, size_t len) {
-    if (len <= 2 || !isatty(STDERR_FILENO))
-        return;
-    struct es_nearest_name nearest = {.given = {word + 2, len - 2}};
+static void note_abbreviation(const char *word, const struct es_option *o) {
+    char typed[TYPED_ROOM];
 
-    for (int i = 0; i < table.count; i++)
-        if (table.option[i]->name)
-            es_nearest_name_offer(&nearest, fmt_text(table.option[i]->name));
-    if (nearest.name[0])
-        cmd_usage_error("unknown option %.*s; did you mean --%s?", (int)len, word, nearest.name);
+    if (strcspn(word + 2, "=") < strlen(o->name))
+        cmd_note_abbreviation(table.option, without_value(word, typed), o->name);
 }
 
-static void refuse(const struct cmd_args *args, int answer) {
-    const char *word = args->argv[optind > 0 ? optind - 1 : 0];
+/* A number after --version is meant as the version of a stream. Printing the release would look like success. */
+static void check_version(const struct es_option *o, const char *after) {
+    if (o->id == CMD_OPT_VERSION && after && isdigit((unsigned char)after[*after == '-']))
+        cmd_refuse_version_number(table.option);
+}
 
-    if (optopt != 0 && optopt < VAL_BASE) {
+static void refuse(const char *word, int answer) {
+    char typed[TYPED_ROOM];
+
+    without_value(word, typed);
+    if (optopt == 0)
+        cmd_refuse_option(table.option, typed);
+    if (optopt < VAL_BASE) {
         if (answer == ':')
             cmd_usage_error("-%c needs an argument", optopt);
-        suggest((char[]){'-', (char)optopt}, 2);
-        cmd_usage_error("unknown option -%c", optopt);
+        if (typed[1] && cmd_find_option(typed + 1))
+            cmd_usage_error("unknown option %s; use -%s", typed, typed);
+        cmd_refuse_option(table.option, (char[]){'-', (char)optopt, '\0'});
     }
-    if (optopt >= VAL_BASE) {
-        const struct es_option *o = table.option[optopt - VAL_BASE];
+    const struct es_option *o = table.option[optopt - VAL_BASE];
 
-        if (answer == ':')
-            cmd_usage_error("--%s needs an argument", o->name);
-        cmd_usage_error("--%s takes no argument", o->name);
-    }
-
-    size_t len = strcspn(word, "=");
-    int near = 0;
-
-    for (int i = 0; i < table.count; i++)
-        if (table.option[i]->name && len > 2 && strncmp(table.option[i]->name, word + 2, len - 2) == 0)
-            near++;
-    suggest(word, len);
-    if (near == 0)
-        suggest_nearest(word, len);
-    cmd_usage_error("%s option %.*s", near > 1 ? "ambiguous" : "unknown", (int)len, word);
+    note_abbreviation(word, o);
+    if (answer == ':')
+        cmd_usage_error("--%s needs an argument", o->name);
+    check_version(o, word + strcspn(word, "=") + 1);
+    cmd_usage_error("--%s takes no argument", o->name);
 }
 
 static const struct es_option *find_option(int answer) {
@@ -306,14 +289,17 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     if (asks_for_version(args, answer))
         return cmd_give(&cmd_help_options[2], "--version", NULL);
     if (answer == '?' || answer == ':')
-        refuse(args, answer);
+        refuse(word, answer);
 
     const struct es_option *o = find_option(answer);
 
-    if (answer >= VAL_BASE)
+    if (answer >= VAL_BASE) {
+        note_abbreviation(word, o);
+        check_version(o, next_word(args));
         snprintf(name, sizeof name, "--%s", o->name);
-    else
+    } else {
         snprintf(name, sizeof name, "-%c", answer);
+    }
     if (!o->name) {
         unnamed = (struct cmd_given){.row = o, .option = name};
         return &unnamed;

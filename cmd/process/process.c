@@ -190,12 +190,22 @@ void cmd_message(const char *format, ...) {
     va_end(args);
 }
 
+static char usage_notes[512];
+
+void cmd_add_usage_note(struct esdb_text note) {
+    const size_t len = strlen(usage_notes);
+
+    snprintf(usage_notes + len, sizeof usage_notes - len, "%s%.*s", len > 0 ? "; " : "", (int)note.len, note.at);
+}
+
 void cmd_usage_error(const char *format, ...) {
     va_list args;
 
     va_start(args, format);
     message(format, args);
     va_end(args);
+    if (usage_notes[0])
+        cmd_message("%s", usage_notes);
     if (!cmd_client_variable("ROUTE")) /* the client of a route has no command line */
         cmd_message("try '%s --help'", cmd_tool_name());
 #ifdef __SANITIZE_ADDRESS__ /* callers free nothing before this exit, which is not a leak */

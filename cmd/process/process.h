@@ -30,6 +30,9 @@ void cmd_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Writes complete lines of messages as they are. */
 void cmd_write_message(const char *text, size_t len);
 
+/* Copies a note on how the command line was read. A later usage error prints all notes on one line. */
+void cmd_add_usage_note(struct esdb_text note);
+
 /* Prints a message, and "try 'esdb-append --help'" below it; exits 2. */
 void cmd_usage_error(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
 

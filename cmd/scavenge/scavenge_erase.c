@@ -10,6 +10,10 @@
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
 
+static void report_missing(const char *id) {
+    cmd_message("%s: no such event; --erase takes an event id, which esdb-read --fields event_id shows", id);
+}
+
 static int show_unless_by_policy(void *context, const char *where) {
     struct cmd_unexamined *u = context;
     if (!es_archive_is_by_policy(u->db, where) || es_archive_check_inherited(u->db, where, NULL) < 0)
@@ -53,7 +57,7 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts,
     for (size_t i = 0; i < q->id_count; i++) {
         *compacts |= counts[i] > 0;
         if (searched && counts[i] == 0) {
-            cmd_message("%s: no such event", q->ids[i]);
+            report_missing(q->ids[i]);
             missing = ES_EXIT_NOT_FOUND;
         } else if (searched) {
             cmd_show_erased(q, ids[i], counts[i]);
@@ -87,7 +91,7 @@ static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_archive 
         const size_t earlier = x.count;
         rc = es_erasing_find_id(&x, db, fmt_text(q->ids[i]), fmt_text(q->source), named, &err);
         if (rc == 0 && x.count == earlier) {
-            cmd_message("%s: no such event", q->ids[i]);
+            report_missing(q->ids[i]);
             missing = ES_EXIT_NOT_FOUND;
         } else if (rc == 0 && !q->quiet) {
             show_found(q, fmt_text(q->ids[i]), x.count - earlier);

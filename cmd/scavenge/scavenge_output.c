@@ -180,6 +180,8 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
                        c->events, c->segments, freed);
     if (q->compress)
         cmd_out_printf(out, "%" PRIu64 " segments compressed\n", c->compressed);
+    if (q->compress && c->compressed == 0)
+        cmd_out_text(out, "The active segment can only be compressed once it is full and sealed.\n");
     if (q->decompress)
         cmd_out_printf(out, "%" PRIu64 " segments decompressed\n", c->decompressed);
 }

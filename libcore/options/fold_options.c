@@ -3,9 +3,9 @@
 
 const struct es_option es_fold_how_options[] = {
     {0, "right", NULL, "fold the newest event first, so the oldest plain value wins", .flags = ES_REMOTE,
-     .rest_help = "newest event first"},
+     .rest_help = "newest event first", .other_names = "--reverse -r"},
     {0, "init", "JSON", "the initial state; default: {}, or null with --reduce", .flags = ES_REMOTE | ES_ONCE,
-     .rest_help = "the state to begin with"},
+     .rest_help = "the state to begin with", .other_names = "--initial --initial-state --seed --state --start"},
     {0, "deep", NULL, "merge nested objects instead of replacing them", .flags = ES_REMOTE,
      .rest_help = "fold nested objects field by field"},
     {0, "no-finalize", NULL, "keep $sum and $overwrite in the state, for --merge", .flags = ES_REMOTE,
@@ -13,9 +13,10 @@ const struct es_option es_fold_how_options[] = {
     {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", .flags = ES_REMOTE,
      .rest_help = "leave out events that cannot be folded"},
     {0, "per-stream", NULL, "one state per stream, with stream_id, version and events", .flags = ES_REMOTE,
-     .rest_help = "a line for each stream, with its version and state"},
+     .rest_help = "a line for each stream, with its version and state",
+     .other_names = "--each --by-stream --group-by --by --with-version --show-version"},
     {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", .flags = ES_REMOTE,
-     .rest_help = "the state of a stream that does not exist"},
+     .rest_help = "the state of a stream that does not exist", .other_names = "--default"},
     {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
      .flags = ES_BARE_BY_ADDRESS | ES_NEWER},
     {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", .flags = ES_REMOTE,
@@ -27,8 +28,10 @@ const struct es_option es_fold_how_options[] = {
 
 const struct es_option es_fold_instead_options[] = {
     {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", .flags = ES_REMOTE,
-     .rest_help = "a jq program: . is the state, $event the event"},
-    {0, "reduce-file", "FILE", "the same, with the program in this file", .flags = ES_NEWER},
+     .rest_help = "a jq program: . is the state, $event the event",
+     .other_names = "--jq --reducer --expr --program --script --exec --fields --with -e"},
+    {0, "reduce-file", "FILE", "the same, with the program in this file", .flags = ES_NEWER,
+     .other_names = "--jq-file --from-file --file -f"},
     {0, "sum", "PATH", "sum the numbers at a path such as .data.total", .flags = ES_REMOTE,
      .rest_help = "the sum of the numbers there"},
     {0, "count", "EXPR", "count the events for which this jq expression is true", .flags = ES_REMOTE,
@@ -41,20 +44,23 @@ const struct es_option es_fold_instead_options[] = {
 };
 
 const struct es_option es_fold_named_options[] = {
-    {0, "name", "NAME", "store the state under this name; the next run folds only new events", .flags = ES_BY_ADDRESS},
+    {0, "name", "NAME", "store the state under this name; the next run folds only new events", .flags = ES_BY_ADDRESS,
+     .other_names = "--projection"},
     {0, "change", NULL, "with --name: start over, with other streams or another program", .flags = ES_REMOTE,
-     .rest_help = "begin again, with other streams or another program"},
+     .rest_help = "begin again, with other streams or another program", .other_names = "--reset --rebuild"},
     {0},
 };
 
 const struct es_option es_fold_snapshot_options[] = {
     {0, "upto", "VERSION", "fold up to this version of the stream, inclusive", .flags = ES_REMOTE,
-     .rest_help = "fold up to this version, inclusive", .rest_argument = "N"},
+     .rest_help = "fold up to this version, inclusive", .rest_argument = "N",
+     .other_names = "--version --versions --to --at --to-version --at-version --until-version --max-version --revision "
+                    "--limit -n"},
     {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot",
      .flags = ES_REMOTE | ES_REQUIRED, .rest_help = "save the state if at least N events came after the last snapshot",
-     .rest_argument = "N"},
+     .rest_argument = "N", .other_names = "--snapshot --cache"},
     {0, "no-snapshot", NULL, "ignore snapshots and fold all events", .flags = ES_REMOTE,
-     .rest_help = "fold all events, from the first one on"},
+     .rest_help = "fold all events, from the first one on", .other_names = "--no-cache --from-scratch"},
     {0},
 };
 

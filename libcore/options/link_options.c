@@ -3,12 +3,12 @@
 
 static const struct es_option create_options[] = {
     {0, "jq", "PROGRAM", "copy the event that this jq program makes of each selected event", .flags = ES_BY_ADDRESS,
-     .actions = "create"},
+     .actions = "create", .other_names = "--map --transform"},
     {0, "jq-file", "FILE", "the same, with the program in this file", .actions = "create"},
     {0, "jq-timeout", "TIME", "processor time for one event, as 500ms, 2s; default 1s", .flags = ES_BY_ADDRESS,
      .actions = "create"},
     {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .flags = ES_BY_ADDRESS,
-     .actions = "create"},
+     .actions = "create", .other_names = "--start --offset"},
     {0},
 };
 

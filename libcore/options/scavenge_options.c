@@ -3,13 +3,17 @@
 #include "libcore/options/tools.h"
 
 static const struct es_option rules[] = {
-    {0, "before", "TIME", .help = "events older than this: 2025-11-23, -90d, @SECONDS"},
-    {0, "before-version", "N", .help = "versions 0 to N - 1"},
-    {0, "keep", "N", .help = "all but the last N events of each stream"},
+    {0, "before", "TIME", .help = "events older than this: 2025-11-23, -90d, @SECONDS",
+     .other_names = "--older-than --older --max-age --age --days --until --ttl --retention --keep-days --keep-within "
+                    "--vacuum-time"},
+    {0, "before-version", "N", .help = "versions 0 to N - 1", .other_names = "--version --upto"},
+    {0, "keep", "N", .help = "all but the last N events of each stream",
+     .other_names = "--keep-last --max-count --max-events --maxlen --retain --last"},
     {0, "require-snapshot", NULL,
      "only events covered by a snapshot; the default, except for policies on streams that never had one",
      .id = ES_OPT_REQUIRE_SNAPSHOT},
-    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = ES_OPT_NO_REQUIRE_SNAPSHOT},
+    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = ES_OPT_NO_REQUIRE_SNAPSHOT,
+     .other_names = "--force -f"},
     {0, "ignore-subscriptions", NULL, .help = "include events that a subscription has not processed yet"},
     {'a', "all", NULL, "all streams except system streams", .flags = ES_BY_ADDRESS},
     {0, "link", "NAME", "instead of PATTERN: this derived stream (esdb-link)",
@@ -19,9 +23,10 @@ static const struct es_option rules[] = {
 };
 
 static const struct es_option erasing[] = {
-    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .flags = ES_BY_ADDRESS},
+    {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .flags = ES_BY_ADDRESS,
+     .other_names = "--event-id --event --delete --redact"},
     {0, "erase-selected", NULL, "like --erase, for the events of PATTERN or --all that pass the filters",
-     .flags = ES_BY_ADDRESS | ES_NEWER},
+     .flags = ES_BY_ADDRESS | ES_NEWER, .other_names = "--select --grep --filter"},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_BY_ADDRESS | ES_NEWER},
     {0, "reason", "TEXT", "with --erase: the reason to record", .flags = ES_BY_ADDRESS},
     {0},
@@ -43,17 +48,18 @@ static const struct es_option filters[] = {
 
 static const struct es_option steps[] = {
     {'n', "dry-run", NULL, "only show what would be removed; with --compress, what each codec would save",
-     .flags = ES_BY_ADDRESS},
+     .flags = ES_BY_ADDRESS, .other_names = "--preview --simulate --noop"},
     {0, "plan", NULL, .help = "only print a plan for --apply"},
     {0, "apply", "FILE", .help = "apply a plan; - is standard input"},
     {0, "archive", "[WHERE]",
      .help = "archive events first: to a directory, exec:CMD or file:URL; default: that of esdb-stream set, or "
              "STORE/archive"},
     {0, "compress", "[CODEC]",
-     .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL"},
+     .help = "also compress sealed segments and new archives: zstd (default) or lz4, optionally with :LEVEL",
+     .other_names = "--gzip --zstd --lz4 -z"},
     {0, "decompress", NULL, .help = "also decompress compressed segments"},
     {0, "compact-only", NULL, "only reclaim space, or compress: apply no policies, and keep every visible event",
-     .flags = ES_BY_ADDRESS | ES_SINCE_0_5},
+     .flags = ES_BY_ADDRESS | ES_SINCE_0_5, .other_names = "--vacuum --gc"},
     {0, "upgrade", NULL, "let an old store merge small segments; esdb 0.3 and older can then no longer open it",
      .flags = ES_NEWEST},
     {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",

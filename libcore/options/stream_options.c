@@ -2,13 +2,13 @@
 #include "libcore/options/tools.h"
 
 const struct es_option es_stream_list_options[] = {
-    {0, "system", NULL, "include system streams ($...)", .actions = "list"},
+    {0, "system", NULL, "include system streams ($...)", .actions = "list", .other_names = "--all -a"},
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_REMOTE,
      .rest_help = "stream names are not patterns", .actions = "list"},
     {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE | ES_NEWER,
      .actions = "list"},
     {0, "count", NULL, "print the number of streams only", .flags = ES_REMOTE,
-     .rest_help = "the number of streams only", .actions = "list"},
+     .rest_help = "the number of streams only", .actions = "list", .other_names = "-c"},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE,
      .rest_help = "404 if nothing matched", .actions = "list"},
     {0},
@@ -34,11 +34,13 @@ const struct es_option es_stream_version_options[] = {
 
 const struct es_option es_stream_delete_options[] = {
     {'e', "expect", "VERSION", "delete only if the stream is at this version: N, exists or any", .flags = ES_REMOTE,
-     .rest_help = "only if the stream is at this version: N, exists or any", .actions = "delete"},
+     .rest_help = "only if the stream is at this version: N, exists or any", .actions = "delete",
+     .other_names = "--version --expected-version --if-match"},
     {0, "hard", NULL, "delete permanently: the name cannot be reused", .flags = ES_REMOTE,
-     .rest_help = "permanently: the name cannot be reused", .actions = "delete"},
+     .rest_help = "permanently: the name cannot be reused", .actions = "delete",
+     .other_names = "--permanent --purge --tombstone"},
     {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
-     .rest_help = "with hard: the name of the stream again", .actions = "delete"},
+     .rest_help = "with hard: the name of the stream again", .actions = "delete", .other_names = "--force --yes -f -y"},
     {0, "reason", "TEXT", "record why, for esdb-proof verify to show", .flags = ES_REMOTE | ES_SINCE_0_4,
      .actions = "delete"},
     {0},
@@ -46,16 +48,17 @@ const struct es_option es_stream_delete_options[] = {
 
 const struct es_option es_stream_truncate_options[] = {
     {0, "before", "VERSION", "the first version to keep", .flags = ES_REMOTE | ES_REQUIRED, .rest_argument = "N",
-     .actions = "truncate"},
+     .actions = "truncate", .other_names = "--version --before-version --to --upto"},
     {0},
 };
 
 const struct es_option es_stream_set_options[] = {
-    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set"},
+    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set",
+     .other_names = "--ttl --retention --older-than --expire"},
     {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", .flags = ES_REMOTE,
-     .actions = "set"},
+     .actions = "set", .other_names = "--keep --keep-last --maxlen --max-events"},
     {0, "max-size", "SIZE", "the oldest events may be removed while the store is larger: 20G; 0: no limit",
-     .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set"},
+     .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set", .other_names = "--max-bytes --vacuum-size"},
     {0, "archive", "[DIRECTORY]", "every scavenge archives the events before it removes them; default: STORE/archive",
      .flags = ES_SINCE_1_0, .actions = "set"},
     {0, "no-archive", NULL, "take back --archive for this PATTERN", .flags = ES_SINCE_1_0, .actions = "set"},

@@ -9,7 +9,8 @@ static const struct es_option options[] = {
 
 const struct es_option es_sub_create_options[] = {
     {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", .flags = ES_REMOTE,
-     .rest_help = "where a new one begins: start (default), end, a position or a time", .actions = "create"},
+     .rest_help = "where a new one begins: start (default), end, a position or a time", .actions = "create",
+     .other_names = "--start --offset --since --from-beginning"},
     {0, "group", NULL, "let several processes share it, with esdb-tail --group", .flags = ES_BY_ADDRESS,
      .actions = "create"},
     {0},
@@ -17,13 +18,14 @@ const struct es_option es_sub_create_options[] = {
 
 const struct es_option es_sub_list_options[] = {
     {0, "exit-status", NULL, "exit with status 4 if the list is empty", .flags = ES_REMOTE,
-     .rest_help = "404 if there is none", .actions = "list parked"},
+     .rest_help = "404 if there is none", .actions = "list, parked"},
     {0},
 };
 
 const struct es_option es_sub_lag_options[] = {
     {0, "max", "N", "exit with status 9 (--nagios: 2) if a lag exceeds N events", .flags = ES_REMOTE,
-     .rest_help = "409 if one has more than N events to go", .actions = "lag check"},
+     .rest_help = "409 if one has more than N events to go", .actions = "lag, check",
+     .other_names = "--threshold --max-lag --critical"},
     {0, "warn", "N", "with check --nagios: warn if a lag exceeds N events", .flags = ES_BY_ADDRESS, .actions = "check"},
     {0, "nagios", NULL, "with check: act as a Nagios plugin", .flags = ES_BY_ADDRESS, .actions = "check"},
     {0},
@@ -31,7 +33,7 @@ const struct es_option es_sub_lag_options[] = {
 
 const struct es_option es_sub_change_options[] = {
     {0, "force", NULL, "even if a process holds the subscription; that process then exits", .flags = ES_REMOTE,
-     .rest_help = "even if another process holds it", .actions = "seek remove"},
+     .rest_help = "even if another process holds it", .actions = "seek, remove", .other_names = "-f --yes -y"},
     {0},
 };
 
@@ -41,7 +43,7 @@ const struct es_option es_sub_parked_options[] = {
     {0},
 };
 
-static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list lag parked"), {0}};
+static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list, lag, parked"), {0}};
 
 const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_create_options},
                                                 {"Streams, for create", es_selection_options},

@@ -7,7 +7,8 @@ const struct es_option es_trace_graph_options[] = {
     {0, "by", "WHAT", "type of ID: event or correlation; default: event if one exists", .flags = ES_REMOTE,
      .rest_help = "the kind of id: event or correlation", .actions = "graph dot tree stats topo roots leaves"},
     {0, "json", NULL, "stats: one JSON object", .flags = ES_BY_ADDRESS, .actions = "stats " ES_TRACE_EVENT_ACTIONS},
-    {0, "max", "N", "fail if more than N events are connected; default 1000000", .flags = ES_REMOTE},
+    {0, "max", "N", "fail if more than N events are connected; default 1000000", .flags = ES_REMOTE,
+     .other_names = "--depth"},
     {0, "system", NULL, .help = "include events of system streams ($...)"},
     {0},
 };

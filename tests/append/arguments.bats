@@ -120,5 +120,5 @@ esdb-append: try 'esdb-append --help'"
     run esdb-read s --fields event_type,data,metadata
     assert_output '{"event_type":"A","data":"one\n"}
 {"event_type":"B","metadata":{"a":"b"}}'
-    usage 'ambiguous option --t' --t A s
+    usage 'ambiguous option --t; use one of --text, --tsv, --type, --tag, --timeout' --t A s
 }

@@ -32,14 +32,14 @@ esdb-init: try 'esdb-init --help'"
 @test "esdb-init refuses a store and a non-empty directory" {
     esdb-init store
     run_split esdb-init store
-    assert_message 2 'esdb-init: store: already an event store'
+    assert_message 2 'esdb-init: store: already an event store; --if-missing accepts that'
     run_split esdb-init --if-missing store
     assert_message 0 ''
     mkdir full && touch full/file
     run_split esdb-init full
-    assert_message 2 'esdb-init: full: not an empty directory'
+    assert_message 2 'esdb-init: full: not an empty directory; name a new directory for the store'
     run_split esdb-init --if-missing full
-    assert_message 2 'esdb-init: full: not an empty directory'
+    assert_message 2 'esdb-init: full: not an empty directory; name a new directory for the store'
     run ls -A full
     assert_output 'file'
 }
@@ -268,7 +268,7 @@ esdb-read: try 'esdb-read --help'"
     }
     check 'unknown option -Z' -Z
     check 'unknown option --bogus' --bogus=1
-    check 'ambiguous option --li' --li
+    check 'ambiguous option --li; use one of --link, --literal, --limit' --li
     check '-n needs an argument' --all -n
     check '--from needs an argument' --from
     check '--count takes no argument' --count=3

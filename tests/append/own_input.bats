@@ -255,7 +255,7 @@ q "r"'
     run esdb-append s <<<'a,b'
     assert_output --partial 'use --lines or --csv'
     run esdb-read s -f
-    assert_output --partial 'unknown option -f; use esdb-tail'
+    assert_output --partial 'unknown option -f; esdb-tail has -'
     run esdb-read '$ce-order'
     assert_output --partial "use the pattern 'order-*'"
     run esdb-read s --count-by type --count-by day

@@ -43,7 +43,7 @@ assert_ends() {
 @test "esdb-init --from-log accepts only a log that has lost nothing but its store.yaml" {
     esdb-init s
     run_split esdb-init --from-log s
-    assert_message 2 'esdb-init: s: already an event store'
+    assert_message 2 'esdb-init: s: already an event store; --if-missing accepts that'
     rm s/store.yaml
     run_split esdb-init --from-log s
     assert_message 2 'esdb-init: s: the log contains no events; run esdb-init without --from-log'

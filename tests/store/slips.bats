@@ -12,6 +12,13 @@ setup() {
 
 at_terminal() { script -qec "$1" /dev/null </dev/null; }
 
+# advises TEXT COMMAND...: the command is a usage error of at most three lines, which contain the text.
+advises() {
+    run -2 "${@:2}" </dev/null
+    assert_output --partial -- "$1"
+    [ "$(wc -l <<<"$output")" -le 3 ]
+}
+
 @test "at a terminal, the nearest option or action is suggested" {
     run -2 at_terminal 'esdb-read --revrese orders'
     assert_output --partial 'unknown option --revrese; did you mean --reverse?'
@@ -23,13 +30,85 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     assert_output --partial "unknown action 'chekc'; did you mean check?"
 }
 
-@test "nothing is suggested to a script, or if nothing is near" {
-    run -2 esdb-read --revrese orders
-    assert_line 'esdb-read: unknown option --revrese'
-    run -2 esdb-stream lsit
-    assert_output --partial "unknown action 'lsit'; use list"
-    run -2 at_terminal 'esdb-read --pineapple orders'
-    refute_output --partial 'did you mean'
+@test "an unknown option gets its equivalent, the nearest name or another tool, in a script too" {
+    advises 'unknown option --older-than; use --before TIME: ' esdb-scavenge --older-than=30d
+    advises 'unknown option -p; use --if-missing: ' esdb-init -p new
+    advises 'did you mean --reverse?' esdb-read --revrese orders
+    advises 'did you mean --segment-size?' esdb-init --file_size 1M new
+    advises '; esdb-stream has --max-size' esdb-scavenge --vacuum-size 1G
+    advises '; esdb-read has --percentile' esdb-fold --percentile 5 orders
+    advises 'unknown option -limit; use --limit' esdb-read -limit 1 orders
+    advises 'give the STREAM as an argument' esdb-read --stream orders
+    for word in --pineapple -Z -= ---; do
+        run -2 esdb-read "$word" orders
+        assert_line "esdb-read: unknown option $word"
+    done
+}
+
+@test "an unknown action gets its equivalent, the nearest name or another tool, in a script too" {
+    advises "unknown action 'rm'; use delete" esdb-snapshot rm orders
+    advises "unknown action 'delete'; use remove" esdb-sub delete mailer
+    advises 'did you mean list?' esdb-stream lsit
+    advises 'esdb-append creates a stream' esdb-stream create new
+    advises 'esdb read --grep' esdb search text
+}
+
+@test "a usage error says how abbreviations were read" {
+    advises '--jq was read as --jq-timeout, but you may mean --reduce' esdb-fold orders --jq .a
+    advises '--rev was read as --reverse; --lim was read as --limit' esdb-read orders --rev --lim
+    run -2 esdb-read orders --limit x
+    refute_output --partial 'was read as'
+    run -0 esdb-read orders --lim 2 --count
+    assert_output 2
+}
+
+@test "--version with a number is refused" {
+    advises 'takes no number; use --upto VERSION' esdb-fold orders --version 2
+    advises 'takes no number; use --upto VERSION' esdb-fold orders --version=2
+    advises --versions esdb-read --version 2 orders
+    advises 'takes no number' esdb-append -t A --no-data orders --version -1
+    run -0 esdb-fold --version orders
+    assert_output "$(esdb-fold --version)"
+}
+
+@test "the commands that esdb-snapshot advises work" {
+    advises 'run: esdb-fold' esdb-snapshot save orders
+    eval "${lines[0]#*run: }"
+    advises 'run: esdb-stream' esdb-snapshot list
+    run -0 eval "${lines[0]#*run: }"
+    assert_output --partial 'snapshot:orders'
+    advises 'use --at VERSION' esdb-snapshot load orders --version 2
+}
+
+@test "esdb-sub and esdb-scavenge say what they take instead" {
+    advises 'use --every' esdb-sub parked retry mailer --all
+    advises '--force can only be used with seek, remove' esdb-sub list --force
+    advises 'use info NAME' esdb-sub list mailer
+    run -4 esdb-scavenge --erase orders@1
+    assert_output --partial 'takes an event id'
+    run -0 at_terminal 'esdb-scavenge --compress'
+    assert_output --partial 'once it is full and sealed'
+}
+
+@test "esdb-raftd leads a newcomer to a valid configuration" {
+    needs_built esdb-raftd
+    advises 'esdb-cluster status' esdb-raftd status
+    advises 'esdb-cluster invite' esdb-raftd --join 127.0.0.1:7411
+    advises '--help shows one' esdb-raftd
+    esdb-raftd --help | sed -n '/^  node:/,/^  listen:/s/^  //p' >a.yaml
+    key=$(esdb-raftd --keygen orders.key)
+    run -0 esdb-raftd -c a.yaml --check-config
+    assert_output "$key"
+}
+
+@test "a boolean of the configuration may be in capitals" {
+    export ESDB_CONFIG=$PWD/config.yaml
+    echo 'defaults: {retention: {compress: TRUE}}' >config.yaml
+    run -0 at_terminal esdb-scavenge
+    assert_output --partial 'segments compressed'
+    echo 'defaults: {retention: {compress: FALSE}}' >config.yaml
+    run -0 at_terminal esdb-scavenge
+    refute_output --partial 'segments compressed'
 }
 
 @test "esdb-tail refuses --until TIME before it runs a command" {

@@ -80,7 +80,7 @@ versions() {
 esdb-snapshot: try 'esdb-snapshot --help'"
     run_split esdb-snapshot save orders-1
     assert_equal "$status" 2
-    assert_equal "${stderr%%$'\n'*}" 'esdb-snapshot: save: missing --version N'
+    assert_equal "${stderr%%$'\n'*}" 'esdb-snapshot: save: missing --version N; to compute the state and save it, run: esdb-fold --save-snapshot orders-1'
     run_split esdb-snapshot prune orders-1
     assert_equal "${stderr%%$'\n'*}" 'esdb-snapshot: prune: missing --keep N'
     run_split esdb-snapshot prune --keep 0 orders-1

@@ -1,0 +1,214 @@
+/* advice.c: see advice.h. */
+#include "cmd/options/advice.h"
+
+#include "cmd/process/process.h"
+#include "libcore/base/nearest_name.h"
+#include "libcore/options/tools.h"
+
+#define REMEDIES_MAX 2
+#define SHARED_WORD_MIN 3 /* letters; "by", "no" and "to" say nothing about what an option does */
+
+/* Returns how well an option fits a word. 0: not at all. */
+typedef size_t rating(const struct es_option *o, const char *word);
+
+static bool is_long(const char *word) {
+    return word[1] == '-';
+}
+
+static bool is_named(const struct es_option *o, const char *word) {
+    return is_long(word) ? o->name && strcmp(o->name, word + 2) == 0 : o->short_name == word[1];
+}
+
+static size_t rate_other_names(const struct es_option *o, const char *word) {
+    return es_has_word(o->other_names, word);
+}
+
+static size_t rate_beginning(const struct es_option *o, const char *word) {
+    return is_long(word) && word[2] && o->name && fmt_begins(o->name, word + 2);
+}
+
+static size_t rate_spelling(const struct es_option *o, const char *word) {
+    struct es_nearest_name nearest = {.given = fmt_text(word + 2)};
+
+    if (o->name)
+        es_nearest_name_offer(&nearest, fmt_text(o->name));
+    return nearest.name[0] ? ES_NEAREST_NAME_MAX - nearest.distance : 0;
+}
+
+static const char *next_part(const char *name) {
+    name += strcspn(name, "-_");
+    return name + strspn(name, "-_");
+}
+
+/* Counts the letters of the words that both names have. */
+static size_t rate_shared_words(const struct es_option *o, const char *word) {
+    size_t letters = 0;
+
+    for (const char *typed = next_part(word); o->name && *typed; typed = next_part(typed)) {
+        const size_t len = strcspn(typed, "-_");
+
+        for (const char *part = o->name; *part; part = next_part(part))
+            if (len >= SHARED_WORD_MIN && strcspn(part, "-") == len && memcmp(part, typed, len) == 0)
+                letters += len;
+    }
+    return letters;
+}
+
+static void add_name(struct es_buffer *b, const struct es_option *o) {
+    if (o->name)
+        es_buffer_printf(b, "--%s", o->name);
+    else
+        es_buffer_printf(b, "-%c", o->short_name);
+}
+
+/* Follows a name, so that the reader can judge the advice and use it without --help. */
+static void add_description(struct es_buffer *b, const struct es_option *o) {
+    if (o->argument && o->argument[0] != '[')
+        es_buffer_printf(b, " %s", o->argument);
+    es_buffer_printf(b, ": %s", o->help);
+}
+
+struct remedies {
+    const struct es_option *option[REMEDIES_MAX];
+    size_t count;
+};
+
+/* Returns the first options with the highest rating. The word itself is no remedy. */
+static struct remedies find_best(const struct es_option *const *options, const char *word, rating *rate) {
+    struct remedies best = {0};
+    size_t highest = 1;
+
+    for (; *options; options++) {
+        const size_t fit = is_named(*options, word) ? 0 : rate(*options, word);
+
+        if (fit > highest) {
+            highest = fit;
+            best.count = 0;
+        }
+        if (fit == highest && best.count < REMEDIES_MAX)
+            best.option[best.count++] = *options;
+    }
+    return best;
+}
+
+static void add_remedies(struct es_buffer *b, const char *introduction, const struct remedies *r) {
+    for (size_t i = 0; i < r->count; i++) {
+        es_buffer_add_string(b, i == 0 ? introduction : " or ");
+        add_name(b, r->option[i]);
+    }
+}
+
+static const struct es_option *find_in_tool(const struct es_option_group *groups, const char *word) {
+    for (; groups->title; groups++)
+        for (const struct es_option *o = groups->options; o->help; o++)
+            if (is_named(o, word) || (is_long(word) && rate_other_names(o, word)))
+                return o;
+    return NULL;
+}
+
+/* A letter means something else in each tool, so it is only looked up between the two that are easily confused. */
+static void add_other_tool(struct es_buffer *b, const char *separator, const char *word) {
+    static const char *const tools[] = {"esdb-read",   "esdb-tail",     "esdb-append",   "esdb-fold",
+                                        "esdb-stream", "esdb-scavenge", "esdb-snapshot", "esdb-sub",
+                                        "esdb-stat",   "esdb-trace",    "esdb-schema",   "esdb-link"};
+    static const char readers[] = "esdb-read esdb-tail";
+
+    for (size_t i = 0; i < sizeof tools / sizeof *tools; i++) {
+        const bool is_append = strcmp(tools[i], "esdb-append") == 0;
+        const struct es_option *o = find_in_tool(is_append ? es_append_groups : es_served_tool(tools[i]), word);
+
+        if (o && (is_long(word) || (es_has_word(readers, tools[i]) && es_has_word(readers, cmd_tool_name())))) {
+            es_buffer_printf(b, "%s%s has ", separator, tools[i]);
+            add_name(b, o);
+            add_description(b, o);
+            return;
+        }
+    }
+}
+
+/* For what other programs do with an option, and esdb in another way, so that no row can list the word. */
+static bool add_other_way(struct es_buffer *b, const char *word) {
+    static const struct {
+        const char *words, *tools, *advice;
+    } ways[] = {
+        {"--stream --stream-id --stream-name --topic --category --prefix -s",
+         "esdb-append esdb-read esdb-tail esdb-fold esdb-stream esdb-sub esdb-snapshot esdb-scavenge",
+         "give the STREAM as an argument, without an option"},
+        {"--list --streams --list-streams -L", "esdb-read", "use esdb-stream list"},
+        {"--list --status --lag", "esdb-tail", "use esdb-sub list or esdb-sub lag"},
+        {"--name --subscription", "esdb-sub esdb-link", "give the NAME as an argument, after the action"},
+        {"--to --position --to-earliest --to-latest", "esdb-sub", "use seek NAME start|end|pos:N|TIME"},
+        {"--data --state --file -d", "esdb-snapshot", "save reads the state from standard input"},
+        {"--json --pretty", "esdb-fold", "the state is JSON already, and can be piped to jq"},
+        {"--store -S", "esdb", "options follow the tool, as in: esdb read -S STORE"},
+    };
+
+    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++)
+        if (es_has_word(ways[i].words, word) && es_has_word(ways[i].tools, cmd_tool_name())) {
+            es_buffer_printf(b, "; %s", ways[i].advice);
+            return true;
+        }
+    return false;
+}
+
+static bool add_equivalent(struct es_buffer *b, const struct es_option *const *options, const char *word) {
+    const struct remedies r = find_best(options, word, rate_other_names);
+
+    add_remedies(b, "; use ", &r);
+    if (r.count == 1)
+        add_description(b, r.option[0]);
+    return r.count > 0 || add_other_way(b, word);
+}
+
+static void add_advice(struct es_buffer *b, const struct es_option *const *options, const char *word) {
+    if (add_equivalent(b, options, word))
+        return;
+    struct remedies near = find_best(options, word, rate_spelling);
+
+    if (near.count == 0)
+        near = find_best(options, word, rate_shared_words);
+    add_remedies(b, "; did you mean ", &near);
+    if (near.count > 0)
+        es_buffer_add_string(b, "?");
+    add_other_tool(b, near.count > 0 ? " Otherwise, " : "; ", word);
+}
+
+static void add_completions(struct es_buffer *b, const struct es_option *const *options, const char *word) {
+    const char *separator = "; use one of ";
+
+    for (; *options; options++)
+        if (rate_beginning(*options, word)) {
+            es_buffer_printf(b, "%s--%s", separator, (*options)->name);
+            separator = ", ";
+        }
+}
+
+void cmd_refuse_option(const struct es_option *const *options, const char *word) {
+    const bool is_ambiguous = find_best(options, word, rate_beginning).count > 1;
+    struct es_buffer b = {0};
+
+    es_buffer_printf(&b, "%s option %s", is_ambiguous ? "ambiguous" : "unknown", word);
+    if (!is_ambiguous)
+        add_advice(&b, options, word);
+    else if (!add_equivalent(&b, options, word))
+        add_completions(&b, options, word);
+    cmd_usage_error("%.*s", (int)b.len, cmd_buffer_text(&b).at);
+}
+
+void cmd_refuse_version_number(const struct es_option *const *options) {
+    struct es_buffer b = {0};
+
+    es_buffer_add_string(&b, "--version prints the version of esdb, and takes no number");
+    add_advice(&b, options, "--version");
+    cmd_usage_error("%.*s", (int)b.len, cmd_buffer_text(&b).at);
+}
+
+void cmd_note_abbreviation(const struct es_option *const *options, const char *word, const char *name) {
+    const struct remedies meant = find_best(options, word, rate_other_names);
+    struct es_buffer b = {0};
+
+    es_buffer_printf(&b, "%s was read as --%s", word, name);
+    add_remedies(&b, ", but you may mean ", &meant);
+    cmd_add_usage_note(cmd_buffer_text(&b));
+    es_buffer_release(&b);
+}
