@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/warning.h"
 #include "libcore/os/calls.h"
 
 /* Whoever may write to the directory must be able to lock the file. Some file systems have no owners or modes. */
@@ -46,6 +47,9 @@ static int take(struct es_lock_file *lock, int dir, const char *name) {
         share_with_writers(dir, fd);
     else
         return fd;
+    /* A copy of the directory that was made with hard links shares the file, which could then never be opened again. */
+    if (fd == -EMLINK && es_unlinkat(dir, name) == 0)
+        return take(lock, dir, name);
 
     const int rc = fd < 0 ? fd : lock_named(dir, name, fd);
     if (rc == 0) {
@@ -58,7 +62,6 @@ static int take(struct es_lock_file *lock, int dir, const char *name) {
     return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
 
-/* -EMLINK: a copy of the directory that was made with hard links includes an abandoned file. */
 static bool is_refusal(int rc) {
     return rc == -EACCES || rc == -EPERM || rc == -EROFS || rc == -EMLINK || es_is_full(rc) || has_no_locks(rc);
 }
@@ -70,8 +73,8 @@ int es_lock_file_take(struct es_lock_file *lock, int dir, const char *name, cons
         return rc;
     const enum es_fs fs = es_fs_of(dir);
     if (fs == ES_FS_NETWORK || fs == ES_FS_FUSE)
-        es_notice("%s: cannot be locked against other hosts (%s: %s); let only one host change it at a time", path,
-                  name, strerror(-rc));
+        es_hint("%s: cannot be locked against other hosts (%s: %s); let only one host change it at a time", path, name,
+                strerror(-rc));
     return 0;
 }
 

@@ -21,7 +21,7 @@ struct es_lock_file {
  *
  * It must remain possible to delete files from a full disk, and to work with rights to subdirectories only. So if the
  * file system refuses the file or its lock, the result is 0 although the lock is not held. On a file system that may be
- * remote, a notice about `path` says so. */
+ * remote, a hint about `path` says so. It is no warning, because a job that only one host runs is correct. */
 int es_lock_file_take(struct es_lock_file *lock, int dir, const char *name, const char *path);
 
 /* Both unlock, if the lock is held. The first keeps the file, and the second removes it. */

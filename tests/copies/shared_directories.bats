@@ -71,6 +71,13 @@ assert_files() {
     assert_files ''
 }
 
+@test "an abandoned lock file that a copy shares by a hard link is replaced" {
+    touch share/.lock
+    cp -al share copy
+    "${scavenge[@]}" --no-require-snapshot --keep 2 a
+    assert_files 'a/0-5.archive a/6-7.archive'
+}
+
 @test "scavenges and erasures remove abandoned temporary files, and no other hidden files" {
     mkdir share/b
     touch share/a/.news share/{a,b}/.new{,-0123456789abcdef}
