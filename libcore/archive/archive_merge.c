@@ -10,6 +10,7 @@
 #include "libcore/archive/archive_links.h"
 #include "libcore/archive/archive_stream.h"
 #include "libcore/archive/archive_workers.h"
+#include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/query/hidden.h"

@@ -6,6 +6,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive_hashed_ids.h"
 #include "libcore/archive/archive_links.h"
+#include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/index/tombstones.h"

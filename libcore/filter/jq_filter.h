@@ -40,8 +40,4 @@ int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_so
 void es_select_explain(const struct es_select *s, struct esdb_explain *x);
 const char *es_select_method(const struct es_select *s);
 
-/* Adds a copy of an event and its texts to a buffer. The second finds the event there, and returns its end. */
-void es_event_save(const struct esdb_event *e, struct es_buffer *b);
-const char *es_event_restore(const char *at, struct esdb_event *out);
-
 #endif

@@ -9,6 +9,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
+#include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/syntax/named_field.h"

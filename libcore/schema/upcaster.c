@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/union.h"
 #include "libcore/query/erasure_notice.h"

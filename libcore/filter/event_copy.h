@@ -1,0 +1,12 @@
+/* event_copy.h: keeps an event after its cursor has moved on. */
+#ifndef ES_FILTER_EVENT_COPY_H
+#define ES_FILTER_EVENT_COPY_H
+
+#include "libcore/base/buffer.h"
+#include "libcore/esdb.h"
+
+/* Adds a copy of an event and its texts to a buffer. The second finds the event there, and returns its end. */
+void es_event_save(const struct esdb_event *e, struct es_buffer *b);
+const char *es_event_restore(const char *at, struct esdb_event *out);
+
+#endif
