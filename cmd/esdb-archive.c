@@ -30,8 +30,8 @@ static const struct es_option restore_options[] = {
     {0},
 };
 static const struct es_option read_options[] = {
-    {0, "from", "POSITION", "from this position on", .actions = "read"},
-    {0, "to", "POSITION", "up to this position, inclusive", .actions = "read"},
+    {0, "from", "WHERE", "from this position of the store, or this TIME of the append, on", .actions = "read"},
+    {0, "to", "WHERE", "up to this position, or this TIME of the append, inclusive", .actions = "read"},
     {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .actions = "read"},
     {'n', "limit", "N", "print at most N events", .actions = "read"},
     {'r', "reverse", NULL, "newest first", .actions = "read"},

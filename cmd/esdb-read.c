@@ -11,6 +11,7 @@
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
+#include "cmd/read/top_events.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/hints.h"
@@ -20,6 +21,7 @@
 #include "libcore/archive/archive_read.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/access_path.h"
 #include "libcore/ops/reader_checks.h"
@@ -30,14 +32,17 @@ static const struct cmd_tool tool = {
     .name = "esdb-read",
     .synopsis = "[options] STREAM...\n[options] --all",
     .summary = "print events",
-    .main_options = "all type select since limit count-by output store",
-    .examples = "esdb-read orders-1\n"
+    .main_options = "type grep since limit count count-by fields jq",
+    .examples = "# The last ten events of the store, newest first\n"
+                "esdb-read --all -r -n 10 -o table\n"
+                "esdb-read 'orders-*' --select '.data.total > 100'\n"
+                "esdb-read 'orders-*' --top 3 --top-by data.total\n"
+                "# How many lines match a regular expression\n"
+                "esdb-read web -c -E --grep 'timeout|refused'\n"
                 "# Every stream that begins with orders-, one type\n"
                 "esdb-read 'orders-*' --type OrderPlaced\n"
                 "# The orders of one shop together with all closings\n"
                 "esdb-read --all -t Placed --tag shop:7 --union -t Closed\n"
-                "# The last ten events of the store, newest first\n"
-                "esdb-read --all -r -n 10 --output table\n"
                 "# What was added since position 5000, into another store\n"
                 "esdb-read --all --from 5000 | esdb-append -S copy --preserve\n"
                 "esdb-read orders-1 --versions 10..19 --fields version,data\n"
@@ -76,7 +81,8 @@ static const struct cmd_tool tool = {
         "--output csv and tsv print a header and rows. Text that a spreadsheet would run, like =1+1, gets an\n"
         "apostrophe, unless --exact is given. --fields also takes time, and paths like data.customer.\n"
         "With csv and tsv, --fields 'time,data[]' makes a column of each field of the data.\n"
-        "--count-by also takes minute and week (ISO 8601).\n"
+        "--count-by also takes category, second, minute, week (ISO 8601), month, year, a period like 5min\n"
+        "or 6h, and several keys: day,type.\n"
         "Statistics such as --sum and --max can be repeated and combined, with or without --count-by.\n"
         "Keys and statistics may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
@@ -96,6 +102,7 @@ static const struct cmd_tool tool = {
 /* What to do with the events. */
 struct answer {
     bool count_only, any, exit_status;
+    bool ranks_events; /* --top without groups */
     bool with_archive, no_pager;
     const char *where;     /* of archives; NULL: the store knows where */
     esdb_archive *archive; /* NULL: none */
@@ -109,19 +116,32 @@ struct answer {
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
 
+static void check_top(struct answer *a) {
+    if (cmd_has("count-by") || (!cmd_has("top") && !cmd_has("top-by")))
+        return;
+    if (!cmd_has("top-by"))
+        cmd_usage_error("--top needs --count-by KEYS for the largest groups, or --top-by PATH for the events with the "
+                        "largest numbers; for the first events, use -n");
+    if (cmd_prints_groups() || a->count_only || a->any)
+        cmd_usage_error(
+            "--top-by needs --count-by to rank groups; to rank events, leave out --count, --any and statistics");
+    if (!cmd_has("top"))
+        cmd_usage_error("--top-by needs --count-by, or the number of events, as in: --top 10 --top-by .data.ms");
+    cmd_top_events_begin();
+    a->ranks_events = true;
+}
+
 static void check_count_by(struct answer *a) {
     const char *option = cmd_has("count-by") ? "--count-by" : "a statistic";
 
-    if (cmd_has("top") && !cmd_has("count-by"))
-        cmd_usage_error("--top needs --count-by; for the first events, use -n");
-    if (cmd_has("top-by") && !cmd_has("count-by"))
-        cmd_usage_error("--top-by needs --count-by");
     if (!cmd_prints_groups())
         return;
     if (a->any || a->count_only)
-        cmd_usage_error("%s cannot be used with --count or --any", option);
+        cmd_usage_error("%s cannot be used with --count or --any; leave out %s, since the result includes the count",
+                        option, a->any ? "--any" : "--count");
     if (cmd_has("fields") || !(cmd_output_is_json() || cmd_csv_is_chosen()))
-        cmd_usage_error("%s prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it",
+        cmd_usage_error("%s prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with "
+                        "it; use -o tsv for columns, or pipe the groups to jq",
                         option);
     a->tally = cmd_count_by_begin();
     cmd_count_by_rank(a->tally);
@@ -154,6 +174,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if ((a->any || a->count_only) && cmd_output_given())
         cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 cannot be used with it",
                         a->any ? "--any" : "--count");
+    check_top(a);
     check_count_by(a);
     if (first || a->any)
         q->limit = 1;
@@ -212,7 +233,7 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
 
 /* Returns whether events are not printed as they are found. */
 static bool is_silent(const struct answer *a) {
-    return a->count_only || a->any || a->tally;
+    return a->count_only || a->any || a->tally || a->ranks_events;
 }
 
 /* Shows progress while nothing is printed, or the output goes to a file. For this, the cursor pauses regularly. */
@@ -252,6 +273,8 @@ static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_ar
         cmd_hint_at_text_data(e);
     if (a->tally)
         return cmd_count_by_add(a->tally, e, prepared, err);
+    if (a->ranks_events)
+        return cmd_top_events_add(e, err);
     if (prepared.len > 0 && a->prints_lines)
         cmd_out_add(cmd_stdout(), prepared.at, prepared.len);
     else if (prepared.len > 0 && es_jq_is_idle(a->transform.jq))
@@ -271,7 +294,7 @@ static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_curs
     if (a->tally) {
         purpose = ES_SCAN_TALLY;
         subject = a->tally;
-    } else if (a->transform.jq) {
+    } else if (a->transform.jq && !a->ranks_events) {
         purpose = ES_SCAN_JQ;
         subject = &a->transform;
     }
@@ -315,7 +338,8 @@ static bool is_at_terminal(void) {
 /* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
  * statistic does not show where its events begin, so a person is told too, and a script that demands a certain result. */
 static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
-    const bool has_start = cmd_has("from") || (cmd_has("versions") && q->from_version > 0);
+    const bool has_position = cmd_has("from") && es_parse_position(cmd_text("from"), &(uint64_t){0}, NULL) == 0;
+    const bool has_start = has_position || (cmd_has("versions") && q->from_version > 0);
     const struct es_read_purpose purpose = {
         .decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only, .archive = a->archive};
     const bool needs_all = purpose.decides || (is_silent(a) && (es_audience()->is_strict || is_at_terminal()));
@@ -364,8 +388,10 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         err = (struct esdb_error){0};
     }
     cmd_progress_end(&a->progress);
-    if (a->tally && (status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && merged)) &&
-        (failed = cmd_count_by_print(a->tally)) != 0)
+    const bool has_result = status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && merged);
+    if (a->ranks_events && has_result)
+        cmd_top_events_print();
+    if (a->tally && has_result && (failed = cmd_count_by_print(a->tally)) != 0)
         status = failed;
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
@@ -415,6 +441,16 @@ static int read_spread_events(esdb *db, const struct esdb_query *q, struct answe
     return read_events(db, &so_far, a);
 }
 
+/* Call it when a stream is missing: the word after one of these switches may have been meant as its value. */
+static void explain_missing_stream(const struct cmd_args *args) {
+    const char *last = args->count > 1 ? args->operands[args->count - 1] : "";
+
+    if (cmd_has("first") && es_parse_number(last, &(uint64_t){0}, NULL) == 0)
+        cmd_message("--first takes no number; use -n %s", last);
+    if (cmd_has("count") && es_path_parse_option(fmt_text(last), &(struct es_path){0}, NULL) == 0)
+        cmd_message("--count takes no field; use --count-by %s", last);
+}
+
 int main(int argc, char **argv) {
     struct answer a = {0};
     struct esdb_query q;
@@ -432,7 +468,7 @@ int main(int argc, char **argv) {
         cmd_pager_expect();
         cmd_before_remote_output = cmd_pager_begin;
     }
-    if (cmd_output_is_for_people() && !a.no_pager && a.tally)
+    if (cmd_output_is_for_people() && !a.no_pager && (a.tally || a.ranks_events))
         cmd_page_if_long();
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
         (status = cmd_seen_begin(db, &q)) != 0)
@@ -449,6 +485,8 @@ int main(int argc, char **argv) {
         cmd_out_flush(cmd_stdout());
         missing = cmd_check_streams(db, &q, NULL);
     }
+    if (missing == ES_EXIT_NOT_FOUND)
+        explain_missing_stream(&args);
     if (status == 0)
         status = past ? past : missing;
     if (status == 0)

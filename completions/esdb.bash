@@ -3,6 +3,7 @@
 # Prints the candidates for the argument of an option, if it has a known form.
 _esdb_value() {
     local tool=$1 option=$2 argument=$3 cur=$4
+    [ "$option $argument" = '-o FORMAT' ] && option=--output
     case $option in
     --output) case $tool in
         esdb-trace) echo 'otlp json data table cloudevents csv tsv' ;;

@@ -8,6 +8,7 @@
 #include "cmd/output/events.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
+#include "libcore/filter/grep.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/syntax/named_field.h"
@@ -38,16 +39,25 @@ void cmd_selection_option(struct cmd_given *g) {
         chosen.q.since_us = 1;
 }
 
+static void take_bound(const char *option, uint64_t unbounded, uint64_t *position, uint64_t *epoch_us) {
+    struct esdb_error err = {0};
+
+    for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g)) {
+        *position = *epoch_us = unbounded; /* only the last one counts */
+        cmd_check_argument(g, es_parse_bound(g->value, position, epoch_us, &err), &err);
+    }
+}
+
 void cmd_take_ranges(struct esdb_query *q) {
     struct esdb_error err = {0};
 
-    q->from_position = cmd_value("from", es_parse_position, q->from_position);
-    q->to_position = cmd_value("to", es_parse_position, q->to_position);
+    take_bound("from", 0, &q->from_position, &q->since_us);
+    take_bound("to", UINT64_MAX, &q->to_position, &q->until_us);
     q->limit = cmd_number("limit", q->limit);
     q->flags |= cmd_flag("reverse", ESDB_REVERSE);
     for (const struct cmd_given *g = cmd_first("versions"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_versions(g->value, q, &err), &err);
-    if (q->from_position > q->to_position)
+    if (q->from_position > q->to_position || q->since_us > q->until_us)
         cmd_usage_error("--from is after --to");
 }
 
@@ -86,12 +96,12 @@ void cmd_select_counts_by_period(void) {
 static const char *option_naming(const char *field, const char *const *options) {
     for (; *options; options++)
         for (const struct cmd_given *g = cmd_find_option(*options) ? cmd_first(*options) : NULL; g; g = cmd_next(g))
-            if (g->value && es_names_field(fmt_text(g->value), field))
+            if (g->value && (strcmp(g->value, field) == 0 || es_names_field(fmt_text(g->value), field)))
                 return *options;
     return NULL;
 }
 
-#define KEYS_AND_STATISTICS "count-by", "sum", "min", "max", "mean", "distinct", "last", "percentile"
+#define KEYS_AND_STATISTICS "count-by", "sum", "min", "max", "mean", "distinct", "last", "percentile", "top-by"
 
 static bool uses_logged_us(void) {
     static const char *const options[] = {KEYS_AND_STATISTICS, "count", "jq", "jq-file", "reduce", "reduce-file", NULL};
@@ -130,6 +140,27 @@ struct es_log_time *cmd_log_time(void) {
     return log_time;
 }
 
+/* jq compiles a regular expression only when it meets an event, and by then a subscription would have saved it. If jq cannot run
+ * here, the read reports that. */
+static void check_grep_pattern(struct esdb_text pattern) {
+    const struct esdb_text name = FMT_TEXT("x");
+    const struct esdb_event e = {.stream_id = name, .event_id = name, .event_type = name, .data = FMT_TEXT("\"\"")};
+    struct esdb_jq_failures failures = {0};
+    struct es_buffer program = {0};
+    struct esdb_text lines;
+    esdb_jq *jq;
+
+    es_grep_put_condition(&program, &pattern, 1, chosen.ignores_case, false);
+    if (esdb_jq_open(cmd_buffer_text(&program), &(struct esdb_jq_options){0}, &jq, NULL) == 0) {
+        if (esdb_jq_put(jq, &e, NULL) == 0 && esdb_jq_take(jq, true, &lines, NULL) == 0)
+            esdb_jq_get_failures(jq, &failures);
+        esdb_jq_close(jq);
+    }
+    es_buffer_release(&program);
+    if (failures.count > 0)
+        cmd_usage_error("--grep '%.*s': %s; for plain text, leave out -E", (int)pattern.len, pattern.at, failures.text);
+}
+
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -140,6 +171,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     }
     check_options();
     cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
+    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first("grep") : NULL; g; g = cmd_next(g))
+        check_grep_pattern(fmt_text(g->value));
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_until();
@@ -157,7 +190,8 @@ bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
     return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
-           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case || chosen.parse_json.len > 0;
+           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case || chosen.greps_for_patterns ||
+           chosen.parse_json.len > 0;
 }
 
 bool cmd_range_given(void) {

@@ -111,6 +111,24 @@ void es_grep_put(struct es_buffer *b, struct esdb_text *texts, size_t count, boo
     es_put_end(b);
 }
 
+void es_grep_put_condition(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case,
+                           bool is_parsed) {
+    struct es_buffer quoted = {0};
+    qsort(texts, count, sizeof *texts, fmt_text_order);
+    es_buffer_printf(b, "(if .data != null then %s | tostring else .data_base64 // \"\" | @base64d end | ",
+                     is_parsed ? "(.data | objects | .line | strings) // .data" : ".data");
+    for (size_t i = 0; i < count; i++) {
+        es_buffer_clear(&quoted);
+        es_put_text(&quoted, NULL, texts[i]);
+        b->failed |= quoted.failed;
+        es_buffer_add_string(b, i > 0 ? " or test(" : "test(");
+        es_buffer_add_text(b, es_buffer_text(&quoted));
+        es_buffer_add_string(b, ignores_case ? "; \"i\")" : ")");
+    }
+    es_buffer_add_string(b, ")");
+    es_buffer_release(&quoted);
+}
+
 /* 0, -ENOMEM or ESDB_EINVALID. */
 static int take_members(struct es_grep *g, struct esdb_text json) {
     struct esdb_text texts = fmt_json_get(json, "texts"), flag = fmt_json_get(json, "ignore_case");

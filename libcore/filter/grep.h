@@ -18,7 +18,12 @@ int es_grep_check(struct esdb_text text, struct esdb_error *err);
 /* Writes the value of "$grep". Sorts the texts, so that their order does not change a saved selector. */
 void es_grep_put(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case);
 
-/* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
+/* Writes the jq condition for -E, where the texts are regular expressions. A query has it in `select` instead of "$grep", so it
+ * runs in the sandbox, and means the same to older versions. `is_parsed`: the query has "$parse". Sorts the texts, too. */
+void es_grep_put_condition(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case,
+                           bool is_parsed);
+
+/* Compiles a value of "$grep", which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err);
 void es_grep_close(struct es_grep *g); /* NULL is allowed */
 

@@ -89,7 +89,7 @@ struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i) {
 size_t es_tally_programs(const esdb_tally *t, struct esdb_text *out) {
     size_t count = 0;
     for (const struct es_tally_part *p = t->plan.part; p < t->plan.part + t->plan.parts; p++)
-        if (p->kind == ES_PART_EXPRESSION || *p->text.at == '.')
+        if (p->kind == ES_PART_EXPRESSION || (p->kind == ES_PART_PATH && p->path.field == ES_FIELD_DATA))
             out[count++] = p->text;
     for (size_t i = 0; i < t->plan.statistics; i++)
         if (!t->plan.statistic[i].is_time)

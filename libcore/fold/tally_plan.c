@@ -57,14 +57,14 @@ static bool is_number_with_unit(struct esdb_text text) {
 static bool is_expression(struct esdb_text text) {
     struct es_jq_words w = {.rest = text};
     struct es_path path;
-    if (text.len == 0 || es_path_parse(text, &path, NULL) == 0 || !es_jq_words_next(&w))
+    if (text.len == 0 || es_path_parse_option(text, &path, NULL) == 0 || !es_jq_words_next(&w))
         return false;
     return (w.word.kind != ES_JQ_WORD_NAME && w.word.kind != ES_JQ_WORD_PATH) || es_jq_words_next(&w);
 }
 
 /* Finds the field of the data in a path, or in an expression that only passes it on, such as `.data.version | tostring`. */
 static bool find_shown_field(struct esdb_text text, struct es_path *path) {
-    if (es_path_parse(text, path, NULL) != 0) {
+    if (es_path_parse_option(text, path, NULL) != 0) {
         size_t paths = 0;
         for (struct es_jq_words w = {.rest = text}; es_jq_words_next(&w);)
             if (w.word.kind == ES_JQ_WORD_PATH && es_path_parse(w.word.text, path, NULL) == 0)
@@ -102,10 +102,11 @@ static void name_column(const struct es_tally_plan *t, char *column, struct esdb
 static struct esdb_text field_name(const struct es_path *path, struct esdb_text text) {
     if (path->count > 0 && path->step[path->count - 1].name.at)
         return path->step[path->count - 1].name;
-    return (struct esdb_text){text.at + 1, text.len - 1};
+    fmt_text_skip(&text, ".");
+    return text;
 }
 
-/* A word is its own name, and an expression is named after its place. These come first, because a path has a second choice: it
+/* A key without a first dot is its own name, and an expression is named after its place. These come first, because a path has a second choice: it
  * is named after its last member, or after the whole path if that name is taken. */
 static void name_parts(struct es_tally_plan *t) {
     for (size_t i = 0; i < t->parts; i++) {
@@ -150,21 +151,16 @@ static void rename_statistics(struct es_tally_plan *t) {
 /* ---- keys and statistics ---- */
 
 static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_error *err) {
-    static const char *const fields[][2] = {{"type", ".event_type"}, {"stream", ".stream_id"}};
     struct es_tally_part p = {.kind = ES_PART_PATH, .text = text};
-    struct esdb_text path = text;
     if (t->parts == ES_TALLY_PARTS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a key has at most %u parts", ES_TALLY_PARTS_MAX);
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        if (fmt_text_is(text, fields[i][0]))
-            path = fmt_text(fields[i][1]);
     if (find_period(text, &p.period))
         p.kind = ES_PART_TIME;
     else if (fmt_text_is(text, "category"))
         p.kind = ES_PART_CATEGORY;
     else if (t->allows_jq && is_expression(text) && !is_number_with_unit(text))
         p.kind = ES_PART_EXPRESSION;
-    else if (path.len == 0 || *path.at != '.')
+    else if (!fmt_text_begins(text, ".") && es_path_parse_option(text, &p.path, NULL) != 0)
         return es_fail(err, ESDB_EUSAGE,
                        "'%.*s' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, "
                        "second, a period like 30s, 5min or 6h, or a path like .data.city",
@@ -172,7 +168,7 @@ static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_
     if (p.period.length_s > 0 && DAY_S % p.period.length_s != 0)
         return es_fail(err, ESDB_EUSAGE, "a day cannot be divided into periods of %.*s", (int)text.len, text.at);
     p.shows_field = find_shown_field(text, &p.path);
-    int rc = p.kind == ES_PART_PATH ? es_path_parse(path, &p.path, err) : 0;
+    int rc = p.kind == ES_PART_PATH ? es_path_parse_option(text, &p.path, err) : 0;
     if (rc < 0)
         return rc;
     t->part[t->parts++] = p;
@@ -226,7 +222,7 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
     else
         return es_fail(err, ESDB_EUSAGE, "'%.*s' is not a number from 0 to 100, like 99 or 99.9", (int)w->percent.len,
                        w->percent.at);
-    return s->is_expression || s->is_time ? 0 : es_path_parse(text, &s->path, err);
+    return s->is_expression || s->is_time ? 0 : es_path_parse_option(text, &s->path, err);
 }
 
 /* ---- expressions ---- */

@@ -7,6 +7,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
+#include "libcore/base/field_names.h"
 
 #define COLUMNS_MAX 1000u /* bounds what a request can cost for each event */
 
@@ -14,18 +15,24 @@ static const char *name_of(enum es_field f) {
     return f == ES_FIELD_TIME ? "time" : es_field_name(f).at;
 }
 
-/* For an unknown field, suggests a similar one, such as event_type for "type". */
+/* For an unknown field, suggests a similar one, such as metadata for "meta". */
 static int find_field(struct esdb_text name, enum es_field *out, struct esdb_error *err) {
+    const char *full_name = es_field_for_short_name(name);
     int len = (int)name.len;
 
     for (*out = 0; *out <= ES_FIELD_TIME; ++*out)
         if (fmt_text_is(name, name_of(*out)))
             return 0;
+    if (full_name) {
+        *out = es_field_by_name(fmt_text(full_name));
+        return 0;
+    }
     for (enum es_field f = 0; f <= ES_FIELD_TIME; f++)
         if (len > 1 && memmem(name_of(f), strlen(name_of(f)), name.at, name.len))
             return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; did you mean %s?", len, name.at, name_of(f));
-    return es_fail(err, ESDB_EUSAGE, "there is no field '%.*s'; a member of the data is data.%.*s", len, name.at, len,
-                   name.at);
+    return es_fail(
+        err, ESDB_EUSAGE, "there is no field '%.*s'; a member of the data is data.%.*s%s", len, name.at, len, name.at,
+        fmt_text_begins(name, "time") || fmt_text_begins(name, "date") ? ", and the event's time is time" : "");
 }
 
 struct esdb_text es_column_path(const struct es_event_column *c) {

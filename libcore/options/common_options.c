@@ -10,21 +10,27 @@ const struct es_option es_color_options[] = {
 };
 
 const struct es_option es_output_options[] = {
-    {0, "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, cloudevents",
-     ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents"},
+    {'o', "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, cloudevents",
+     ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents",
+     .other_names = "--format --output-format --csv --tsv --table --pretty --oneline --data --data-only --payload "
+                    "--body --value-only --ocsv --opprint"},
     ES_EXACT_OPTION(NULL),
-    {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS},
-    {0, "fields", "NAMES", "print only these fields, in this order, like event_type,data", ES_OPT_FIELDS,
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "only these members, separated by commas"},
+    {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS,
+     .other_names = "-J --jsonl --ndjson --ojson --compact-output"},
+    {0, "fields", "NAMES", "print only these fields, in this order, like time,type,data.city", ES_OPT_FIELDS,
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "only these members, separated by commas",
+     .other_names = "--columns --cols --output-fields --only --cut --pick --project"},
     {0, "jq", "PROGRAM", "print the output of this jq program for each event", ES_OPT_JQ,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "what this jq program makes of each event"},
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "what this jq program makes of each event",
+     .other_names = "--template --transform --map --pluck --print"},
     {0, "jq-file", "FILE", "read the program of --jq from FILE", ES_OPT_JQ_FILE, .flags = ES_ONCE},
     {0, "jq-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_JQ_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
     {'R', "raw-output", NULL, "with --jq: print strings without quotes", ES_OPT_RAW_OUTPUT,
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .rest_help = "with jq: strings without their quotes"},
     {'0', "null", NULL, "end each item with a NUL character instead of a newline", ES_OPT_NULL,
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "end each item with NUL instead of a newline"},
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "end each item with NUL instead of a newline",
+     .other_names = "-z -Z --print0 --zero-terminated"},
     {0, "color", "WHEN", "auto (at a terminal, unless $NO_COLOR is set), always, never", ES_OPT_COLOR,
      .flags = ES_BY_ADDRESS},
     {0},
@@ -34,7 +40,8 @@ const struct es_option es_table_options[] = {ES_TABLE_OPTIONS(NULL), {0}};
 
 const struct es_option es_store_options[] = {
     {'S', "store", "STORE", "the store: a directory, or a name from config.yaml; default $ESDB_STORE", ES_OPT_STORE,
-     .flags = ES_ON_CLIENT},
+     .flags = ES_ON_CLIENT,
+     .other_names = "--db --database --dir --directory --data-dir --path --url --server --host --bootstrap-server"},
     {0},
 };
 

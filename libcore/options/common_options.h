@@ -41,8 +41,9 @@ enum es_output {
      ES_OPT_EXACT, .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),                          \
      .rest_help = "with output=csv or tsv: values unchanged, for programs rather than spreadsheets"}
 #define ES_TABLE_OPTIONS(for_actions)                                                \
-    {0, "output", "FORMAT", "json, or csv or tsv with a header", ES_OPT_LIST_OUTPUT, \
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions)},          \
+    {'o', "output", "FORMAT", "json, or csv or tsv with a header", ES_OPT_LIST_OUTPUT, \
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),           \
+     .other_names = "--format --csv --tsv"},                                         \
     ES_EXACT_OPTION(for_actions)
 /* clang-format on */
 

@@ -1,6 +1,8 @@
 /* selection.c: see selection.h. */
 #include "libcore/options/selection.h"
 
+#include <sys/param.h>
+
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
@@ -17,7 +19,8 @@
     }
 
 const struct es_option es_selection_options[] = {
-    {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams"},
+    {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams",
+     .other_names = "--all-streams --everything"},
     {0, "link", "NAME", "select this derived stream (esdb-link)", ES_OPT_LINK, .flags = ES_REMOTE | ES_ONCE | ES_NEWER,
      .rest_help = "the events of this link, instead of streams"},
     {0, "system", NULL, "let --all and patterns match system streams ($...)", .id = ES_OPT_SYSTEM},
@@ -32,42 +35,57 @@ const struct es_option es_selection_options[] = {
 
 const struct es_option es_filter_options[] = {
     {'t', "type", "TYPE", "only events of this type or pattern; if repeated, any must match", ES_OPT_TYPE,
-     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "of this event type, or pattern; several: any of them"},
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "of this event type, or pattern; several: any of them",
+     .other_names = "--event-type --event --types --kind --level --priority"},
     {0, "where", "KEY=VALUE", "only events with this metadata field; if repeated, all must match", ES_OPT_WHERE,
-     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this member in the metadata; several: all of them"},
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this member in the metadata; several: all of them",
+     .other_names = "--meta --metadata --header --correlation-id --causation-id"},
     {0, "tag", "TAG", "only events with TAG in metadata.tags; if repeated, any must match", ES_OPT_TAG,
-     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this element of metadata.tags; several: any of them"},
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this element of metadata.tags; several: any of them",
+     .other_names = "--tags --label"},
     {0, "all-tags", NULL, "require all tags instead of any", ES_OPT_ALL_TAGS, .flags = ES_REMOTE,
      .rest_help = "require all tags"},
     /* Not a parameter, since HTTP clients reorder those: `match` has "$or". */
     {0, "union", NULL, "begin another set of --type, --tag and --all-tags; any set must match", ES_OPT_UNION,
      .flags = ES_BY_ADDRESS | ES_NEWEST},
     {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
-     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them"},
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them",
+     .other_names = "--event-id --uuid"},
     {0, "grep", "TEXT", "only events whose data contains this plain text; if repeated, any must match", ES_OPT_GREP,
      .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_0_4,
-     .rest_help = "whose data contains this plain text; several: any of them"},
+     .rest_help = "whose data contains this plain text; several: any of them",
+     .other_names = "-g -F --search --contains --text --find --pattern --like --fixed-strings"},
     {'i', "ignore-case", NULL, "with --grep: upper and lower case are the same", ES_OPT_IGNORE_CASE,
-     .flags = ES_REMOTE | ES_SINCE_0_4, .rest_help = "with grep: upper and lower case are the same"},
+     .flags = ES_REMOTE | ES_SINCE_0_4, .rest_help = "with grep: upper and lower case are the same",
+     .other_names = "--case-insensitive --insensitive --nocase --regexp-ignore-case"},
+    {'E', "extended-regexp", NULL, "with --grep: the texts are regular expressions, as in jq", ES_OPT_EXTENDED_REGEXP,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_1_1,
+     .rest_help = "with grep: the texts are regular expressions, as in jq",
+     .other_names = "-P --regexp --perl-regexp --egrep --grep-regex"},
     {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
      .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
     {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", ES_OPT_SELECT,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "for which this jq expression is true"},
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "for which this jq expression is true",
+     .other_names = "--filter --query --condition --expr --if"},
     {0, "select-file", "FILE", "read the expression of --select from FILE", ES_OPT_SELECT_FILE, .flags = ES_ONCE},
     {0, "select-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_SELECT_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
-    {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE},
+    {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE,
+     .other_names = "--not --exclude --except --exclude-type --not-type --without --invert-grep --grep-v"},
     {0},
 };
 
 const struct es_option es_time_options[] = {
     {0, "since", "TIME", "from this time on: 2025-11-23T15:04, @SECONDS, -2h, yesterday", ES_OPT_SINCE,
-     .flags = ES_REMOTE, .rest_help = "from this time on: 2025-11-23T15:04Z, @SECONDS, -2h"},
+     .flags = ES_REMOTE, .rest_help = "from this time on: 2025-11-23T15:04Z, @SECONDS, -2h",
+     .other_names = "--after --newer-than --start-time --from-time --from-date --within --today --date"},
     {0, "until", "TIME", "up to this time, inclusive; a date alone means 00:00 of that day", ES_OPT_UNTIL,
-     .flags = ES_REMOTE, .rest_help = "up to this time, inclusive"},
+     .flags = ES_REMOTE, .rest_help = "up to this time, inclusive",
+     .other_names = "-U --before --older-than --end-time --to-time --to-date"},
     {0, "log-time", "PATH", "use the time at PATH, like .data.time, or .data for lines of text; repeatable",
      ES_OPT_LOG_TIME, .flags = ES_REMOTE | ES_BY_TOOL | ES_REPEATS | ES_SINCE_0_4,
-     .rest_help = "use the time at this path, not that of the append; several: the first that has one"},
+     .rest_help = "use the time at this path, not that of the append; several: the first that has one",
+     .other_names = "--time-field --timestamp-field --time-key --event-time"},
     {0, "log-time-format", "FORMAT", "with --log-time: also read times in this strptime format, like '%y%m%d %H%M%S'",
      ES_OPT_LOG_TIME_FORMAT, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
      .rest_help = "with log-time: also read times in this strptime format"},
@@ -81,7 +99,8 @@ const struct es_option es_time_options[] = {
 const struct es_option es_parse_options[] = {
     {0, "parse", "PATTERN", "split lines into fields of .data: '<ip> <_> [<time>] <rest>', combined or logfmt",
      ES_OPT_PARSE, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
-     .rest_help = "split lines of text into fields of the data: a pattern with <name> and <_>, combined or logfmt"},
+     .rest_help = "split lines of text into fields of the data: a pattern with <name> and <_>, combined or logfmt",
+     .other_names = "--extract --grok --logfmt"},
     {0},
 };
 
@@ -152,6 +171,11 @@ static int set_parse(struct es_selection *s, const char *value, struct esdb_erro
 
 static int add_where(struct es_selection *s, const char *value, struct esdb_error *err) {
     struct esdb_where where;
+
+    if (!strchr(value, '=') && strpbrk(value, "<> "))
+        return es_fail(err, ESDB_EUSAGE,
+                       "takes KEY=VALUE of the metadata; for a condition, use --select '.data.total > 100'");
+
     int rc = es_parse_pair(value, &where.key, &where.value, err);
 
     if (rc != 0)
@@ -236,9 +260,26 @@ static int end_union(struct es_selection *s, struct esdb_error *err) {
     return rc;
 }
 
+/* Adds the regular expressions of --grep to the `select` of the finished query, which may end with a comment. */
+static int extend_select(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    struct es_buffer *b = &s->condition;
+    struct es_union u;
+    int rc = es_union_parse(&s->memory, q->match, &u, err);
+
+    if (rc != 0)
+        return rc;
+    es_buffer_clear(b);
+    es_grep_put_condition(b, (void *)s->greps.at, s->greps.len / sizeof(struct esdb_text), s->ignores_case,
+                          u.parse.at != NULL);
+    if (q->select.at)
+        es_buffer_printf(b, " and (\n%.*s\n)", (int)q->select.len, q->select.at);
+    q->select = es_buffer_text(b);
+    return b->failed ? es_fail(err, -ENOMEM, "the filters") : 0;
+}
+
 /* Adds --grep, --parse and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
 static int extend_match(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
-    size_t grep_count = s->greps.len / sizeof(struct esdb_text);
+    size_t grep_count = s->greps_for_patterns ? 0 : s->greps.len / sizeof(struct esdb_text);
     size_t path_count = s->time_paths.len / sizeof(struct esdb_text);
     struct es_union u;
 
@@ -312,6 +353,9 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
     case ES_OPT_IGNORE_CASE:
         s->ignores_case = true;
         return 0;
+    case ES_OPT_EXTENDED_REGEXP:
+        s->greps_for_patterns = true;
+        return 0;
     case ES_OPT_PARSE:
         return set_parse(s, value, err);
     case ES_OPT_MATCH:
@@ -353,16 +397,20 @@ static const char *contradiction(const struct es_selection *s) {
         return "--all and a stream's name are mutually exclusive";
     if (q->flags & ESDB_REGEX && q->flags & ESDB_LITERAL)
         return "--regex and --literal are mutually exclusive";
+    if (q->flags & ESDB_REGEX && q->stream_count == 0 && s->greps.len > 0)
+        return "--regex is for the names of streams; for a regular expression in --grep, use -E";
     if (q->flags & ESDB_REGEX && q->stream_count == 0)
         return "--regex needs a STREAM: the expression";
     if (q->flags & ESDB_ALL_TAGS && q->tag_count == 0)
         return "--all-tags needs --tag";
-    if (q->select_timeout_ms > 0 && !q->select.at)
+    if (q->select_timeout_ms > 0 && !q->select.at && !s->greps_for_patterns)
         return "--select-timeout needs --select or --select-file";
     if (s->time_format.at && s->time_paths.len == 0)
         return "--log-time-format needs --log-time";
     if (s->is_time_format_only && !s->time_format.at)
         return "--log-time-only needs --log-time-format";
+    if (s->greps_for_patterns && s->greps.len == 0)
+        return "-E needs --grep, as in: -E --grep 'timeout|refused'";
     if (s->ignores_case && s->greps.len == 0)
         return "--ignore-case needs --grep";
     if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && s->greps.len == 0)
@@ -391,7 +439,10 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
     q->to_version = own.to_version;
     q->limit = own.limit;
     q->step_max = own.step_max;
-    return extend_match(s, q, err);
+    rc = extend_match(s, q, err);
+    q->since_us = MAX(q->since_us, own.since_us); /* these stay times of the append, even with --log-time */
+    q->until_us = MIN(q->until_us, own.until_us);
+    return rc == 0 && s->greps_for_patterns ? extend_select(s, q, err) : rc;
 }
 
 void es_selection_release(struct es_selection *s) {
@@ -402,6 +453,7 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->wheres);
     es_buffer_release(&s->sets);
     es_buffer_release(&s->greps);
+    es_buffer_release(&s->condition);
     es_buffer_release(&s->time_paths);
     es_buffer_release(&s->parse_json);
     es_buffer_release(&s->grep_json);

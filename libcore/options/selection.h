@@ -39,7 +39,8 @@ enum {
     ES_OPT_AS_OF,
     ES_OPT_UNION,
     ES_OPT_ERASURES,
-    ES_OPT_PARSE
+    ES_OPT_PARSE,
+    ES_OPT_EXTENDED_REGEXP
 };
 
 extern const struct es_option es_selection_options[], es_filter_options[], es_upcast_options[], es_time_options[];
@@ -65,7 +66,8 @@ struct es_selection {
     struct esdb_query q;
     const char *link;                   /* NULL: none */
     struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
-    bool ignores_case;
+    bool ignores_case, greps_for_patterns;
+    struct es_buffer condition; /* the `select` that es_selection_finish() has made for -E */
     struct esdb_text time_format;
     bool is_time_format_only;
     struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */

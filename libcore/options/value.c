@@ -198,8 +198,23 @@ int es_parse_expectation(const char *text, struct esdb_import_expectation *out, 
     return es_parse_expected(equals ? equals + 1 : text, &out->expected, err);
 }
 
+/* "-1" is an invalid position, not a second ago. */
+static bool is_integer(const char *text) {
+    const char *digits = text + (*text == '+' || *text == '-');
+
+    return digits[strspn(digits, DIGITS)] == '\0';
+}
+
+int es_parse_bound(const char *text, uint64_t *position, uint64_t *epoch_us, struct esdb_error *err) {
+    if (is_integer(text) || fmt_begins(text, "pos:"))
+        return es_parse_position(text, position, err);
+    if (es_parse_time(text, epoch_us, NULL) == 0)
+        return 0;
+    return refuse(
+        text, "is not a number or a time; give a position like 0, or a time like 2025-11-23T15:04, -2h or now", err);
+}
+
 int es_parse_from(const char *text, struct es_from *out, struct esdb_error *err) {
-    const char *digits = text + (*text == '+' || *text == '-'); /* "-1" is an invalid position, not a second ago */
     uint64_t n;
 
     if (strcmp(text, "start") == 0)
@@ -208,7 +223,7 @@ int es_parse_from(const char *text, struct es_from *out, struct esdb_error *err)
         *out = (struct es_from){.position = ESDB_FROM_END};
     else if (es_parse_position(text, &n, NULL) == 0 && n <= INT64_MAX)
         *out = (struct es_from){.position = n, .is_position = true};
-    else if (digits[strspn(digits, DIGITS)] != '\0' && es_parse_time(text, &n, NULL) == 0)
+    else if (!is_integer(text) && es_parse_time(text, &n, NULL) == 0)
         *out = (struct es_from){.epoch_us = n};
     else
         return refuse_other_than(text, "start, end, POSITION, TIME", err);

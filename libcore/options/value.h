@@ -51,6 +51,9 @@ struct es_from {
 };
 int es_parse_from(const char *text, struct es_from *out, struct esdb_error *err);
 
+/* One end of a range. A number sets *position, and a time sets *epoch_us. */
+int es_parse_bound(const char *text, uint64_t *position, uint64_t *epoch_us, struct esdb_error *err);
+
 /* "KEY=VALUE", where KEY is not empty. Both results point into the text. */
 int es_parse_pair(const char *text, struct esdb_text *key, struct esdb_text *value, struct esdb_error *err);
 

@@ -8,7 +8,7 @@
 
 /* Returns whether followers and subscriptions apply an option without the tool, although a read leaves it to that. */
 static bool is_selector(const struct es_option *o) {
-    return o->id == ES_OPT_SELECT || o->id == ES_OPT_PARSE;
+    return o->id == ES_OPT_SELECT || o->id == ES_OPT_PARSE || o->id == ES_OPT_EXTENDED_REGEXP;
 }
 
 /* What is for the tool stays out of the query, so that a regular expression is never run in this process. The expression of

@@ -35,7 +35,7 @@ void sv_release_query(struct http_query *query);
 bool sv_parse_from(struct http_request *r, struct es_from *out);
 
 /* Returns the first parameter that only the tool can handle, or NULL. Followers and subscriptions handle the selectors
- * `select` and `parse` themselves. */
+ * `select`, `parse` and `extended-regexp` themselves. */
 const char *sv_tool_parameter(const struct http_request *r, bool except_selectors);
 
 /* Like sv_offer_list(), for events: they may also be followed, counted, or printed as something other than JSON. */

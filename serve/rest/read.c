@@ -2,6 +2,8 @@
  * esdb-read, it runs that. */
 #include "serve/rest/read.h"
 
+#include <sys/param.h>
+
 #include "libcore/base/pattern.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/ops/unix_time_position.h"
@@ -30,8 +32,15 @@ struct reading {
 
 /* ---- parameters ---- */
 
+static bool parse_bound(struct http_request *r, const char *name, uint64_t *position, uint64_t *epoch_us) {
+    const char *text = sv_parameter(r, name);
+
+    return !text || sv_check_value(r, name, es_parse_bound(text, position, epoch_us, sv_error()));
+}
+
 bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
     const char *versions = sv_parameter(r, "versions");
+    uint64_t to_us = UINT64_MAX;
 
     if (sv_parameter(r, "first")) {
         if (sv_parameter(r, "limit"))
@@ -39,8 +48,10 @@ bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
         q->limit = 1;
     }
     q->step_max = HTTP_STEP_EVENTS;
-    return sv_position(r, "to", &q->to_position) &&
-           (!versions || sv_check_value(r, "versions", es_parse_versions(versions, q, sv_error()))) &&
+    if (!parse_bound(r, "to", &q->to_position, &to_us))
+        return false;
+    q->until_us = MIN(q->until_us, to_us);
+    return (!versions || sv_check_value(r, "versions", es_parse_versions(versions, q, sv_error()))) &&
            sv_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
@@ -175,12 +186,14 @@ static void open_cursor(struct http_request *r) {
 static void read_here(struct http_request *r) {
     struct reading *g = sv_new_state(r, sizeof *g, sv_release_reader);
     struct esdb_query *q = &g->query.q;
+    uint64_t from_us = 0;
 
     if (!sv_parse_query(r, r->names[0], &g->query) || !sv_parse_range(r, q) ||
-        !sv_position(r, "from", &q->from_position))
+        !parse_bound(r, "from", &q->from_position, &from_us))
         return;
+    q->since_us = MAX(q->since_us, from_us);
     q->flags |= sv_parameter(r, "reverse") ? ESDB_REVERSE : 0;
-    if (q->from_position > q->to_position)
+    if (q->from_position > q->to_position || (sv_parameter(r, "to") && from_us > q->until_us))
         sv_invalid(r, "--from is after --to");
     else
         sv_work(r, open_cursor);

@@ -81,9 +81,9 @@ END
         assert_equal "$output" ''
     }
     refused "--count-by: 'decade' is not a valid key; use type, stream, category, year, month, week, day, hour, minute, second, a period like 30s, 5min or 6h, or a path like .data.city" --count-by decade
-    refused 'a statistic cannot be used with --count or --any' --sum .data.n --count
-    refused '--count-by cannot be used with --count or --any' --count-by type --count
-    refused '--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it' --count-by type --output data
+    refused 'a statistic cannot be used with --count or --any; leave out --count, since the result includes the count' --sum .data.n --count
+    refused '--count-by cannot be used with --count or --any; leave out --count, since the result includes the count' --count-by type --count
+    refused '--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it; use -o tsv for columns, or pipe the groups to jq' --count-by type --output data
     refused 's: version 0: .data.n is not a number' --count-by type --sum .data.n
     assert_equal "$status" 8
 }

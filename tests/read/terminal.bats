@@ -79,9 +79,9 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
     two_orders
     run esdb-read order-1 --fields time,version
     assert_output '{"time":"2023-11-14T22:13:20.000001+00:00","version":0}'
-    run esdb-read order-1 --fields type
+    run esdb-read order-1 --fields typ
     assert_failure 2
-    assert_line "esdb-read: --fields: there is no field 'type'; did you mean event_type?"
+    assert_line "esdb-read: --fields: there is no field 'typ'; did you mean event_type?"
 }
 
 @test "-R prints the strings of --jq without quotes" {

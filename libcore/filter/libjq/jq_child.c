@@ -1,5 +1,7 @@
 /* jq_child.c: see jq_child.h; jq_wire.h has the messages. */
 #include "libcore/filter/libjq/jq_child.h"
+#include "libcore/base/field_names.h"
+#include "libcore/filter/native/json_value.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -235,6 +237,18 @@ static bool plausible(const struct es_jq *jq, const struct slot *s) {
     return are_lines(at, a->failure_len, failed) && are_lines(at + a->failure_len, a->output_len, lines);
 }
 
+/* jq takes a field without its dot for a function, and its message then begins like "data/0". */
+static int refuse_program(struct esdb_text why, struct esdb_error *err) {
+    const char *slash = why.len > 0 ? memchr(why.at, '/', why.len) : NULL;
+    struct esdb_text name = {why.at, slash ? (size_t)(slash - why.at) : 0};
+    const char *full_name = es_field_for_short_name(name);
+    enum es_field field = es_field_by_name(full_name ? fmt_text(full_name) : name);
+    if (field == ES_FIELDS)
+        return es_fail(err, ESDB_EUSAGE, "jq: %.*s", (int)why.len, why.at);
+    return es_fail(err, ESDB_EUSAGE, "jq: %.*s; in jq, write the field as .%s", (int)why.len, why.at,
+                   es_field_name(field).at);
+}
+
 static int take_greeting(struct es_jq *jq, struct helper *h, struct esdb_error *err) {
     int len = (int)h->answer.failure_len;
     const char *text = (const char *)jq->text.at;
@@ -243,7 +257,7 @@ static int take_greeting(struct es_jq *jq, struct helper *h, struct esdb_error *
         h->ready = true;
         return 0;
     case ES_JQ_REFUSED:
-        return es_fail(err, ESDB_EUSAGE, "jq: %.*s", len, text);
+        return refuse_program((struct esdb_text){text, h->answer.failure_len}, err);
     default:
         return es_fail(err, -ENOSYS, "jq programs cannot be sandboxed on this system, so they are not run (%.*s)", len,
                        text);

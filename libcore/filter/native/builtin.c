@@ -4,6 +4,14 @@
 
 #define REQUIRED_MIN 3u /* bytes; a shorter text rules out too few events */
 
+/* For a function that is usual in a branch which few events take. Only these events then need libjq. */
+static bool leave_to_libjq(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    (void)r;
+    (void)v;
+    (void)argument;
+    return false;
+}
+
 static const struct es_builtin builtins[] = {
     {"startswith", 1, .function = es_fn_startswith, .class = ES_BUILTIN_SEARCH},
     {"endswith", 1, .function = es_fn_endswith, .class = ES_BUILTIN_SEARCH},
@@ -21,6 +29,7 @@ static const struct es_builtin builtins[] = {
     {"@text", 0, .function = es_fn_tostring},
     {"tojson", 0, .function = es_fn_tojson},
     {"@json", 0, .function = es_fn_tojson},
+    {"@base64d", 0, .function = leave_to_libjq},
     {"fromjson", 0, .function = es_fn_fromjson},
     {"tonumber", 0, .function = es_fn_tonumber},
     {"floor", 0, .function = es_fn_floor},

@@ -338,7 +338,8 @@ static int make(struct es_predicate *p, struct esdb_text json, struct esdb_error
     size_t len, count = 2;
 
     if (fmt_json_scan(json.at, json.len, &v, &why) != FMT_JSON_OK)
-        return es_fail(err, ESDB_EUSAGE, "match: %s, byte %zu of the JSON", why.what, why.offset + 1);
+        return es_fail(err, ESDB_EUSAGE, "match: %s, byte %zu of the JSON; to search for text, use --grep", why.what,
+                       why.offset + 1);
     /* The pattern, and its strings, which may be decoded both as a key and as an operand. */
     char *text = es_pool_alloc(&p->memory, 3 * v.len);
     if (!text)

@@ -1,6 +1,7 @@
 #include "libcore/filter/native/path.h"
 
 #include "libcore/base/error.h"
+#include "libcore/base/field_names.h"
 #include "libcore/base/number.h"
 
 #define INDEX_DIGITS_MAX 9u
@@ -46,16 +47,11 @@ static int wrong(struct esdb_text text, size_t at, const char *what, struct esdb
                    at + 1, what);
 }
 
-int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err) {
-    struct esdb_text rest = text;
+/* Parses `rest`, the part of the text that follows the name of the field. */
+static int parse_steps(struct esdb_text text, enum es_field field, struct esdb_text rest, struct es_path *out,
+                       struct esdb_error *err) {
+    struct es_path p = {.field = field};
     struct es_path_step step;
-    if (text.len < 2 || text.at[0] != '.')
-        return wrong(text, 0, "must start with '.' and a field of the event, such as .data.total", err);
-    if (!es_path_next(&rest, ES_PATH_JQ, &step))
-        return wrong(text, 1, "expected the name of an event field", err);
-    struct es_path p = {.field = es_field_by_name(step.name)};
-    if (p.field == ES_FIELDS)
-        return wrong(text, 1, "unknown event field; use e.g. .data", err);
     while (rest.len > 0) {
         size_t begin = text.len - rest.len;
         if (!es_path_next(&rest, ES_PATH_JQ, &step))
@@ -66,6 +62,33 @@ int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error 
     }
     *out = p;
     return 0;
+}
+
+static int refuse_field(struct esdb_text text, struct esdb_text name, struct esdb_error *err) {
+    const char *field = es_field_for_short_name(name);
+    int len = text.len > 100 ? 100 : (int)text.len;
+    return es_fail(err, ESDB_EUSAGE,
+                   "the path '%.*s': byte 2: unknown event field; use .data%.*s for a member of the data%s%s", len,
+                   text.at, len, text.at, field ? ", or ." : "", field ? field : "");
+}
+
+int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err) {
+    struct esdb_text rest = text;
+    struct es_path_step step;
+    if (text.len < 2 || text.at[0] != '.')
+        return wrong(text, 0, "must start with '.' and a field of the event, such as .data.total", err);
+    if (!es_path_next(&rest, ES_PATH_JQ, &step))
+        return wrong(text, 1, "expected the name of an event field", err);
+    enum es_field field = es_field_by_name(step.name);
+    return field == ES_FIELDS ? refuse_field(text, step.name, err) : parse_steps(text, field, rest, out, err);
+}
+
+int es_path_parse_option(struct esdb_text text, struct es_path *out, struct esdb_error *err) {
+    const char *full_name = fmt_text_is(text, "time") ? NULL : es_field_for_short_name(text); /* time is a text */
+    struct esdb_text rest = full_name ? fmt_text(full_name) : text, name;
+    bool has_name = rest.len > 0 && es_is_name(*rest.at) && take_name(&rest, ES_PATH_JQ, &name);
+    enum es_field field = has_name ? es_field_by_name(name) : ES_FIELDS;
+    return field == ES_FIELDS ? es_path_parse(text, out, err) : parse_steps(text, field, rest, out, err);
 }
 
 bool es_array_element(struct esdb_text array, uint64_t index, struct esdb_text *out) {

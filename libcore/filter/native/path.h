@@ -33,6 +33,9 @@ struct es_path {
 /* Parses one, in jq's syntax. The text is borrowed. ESDB_EUSAGE. */
 int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err);
 
+/* The same for the value of an option, which may also lack the first dot, or be type, stream or id (field_names.h). */
+int es_path_parse_option(struct esdb_text text, struct es_path *out, struct esdb_error *err);
+
 /* Finds the value at the path. Returns false if there is none. */
 bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out);
 
