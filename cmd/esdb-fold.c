@@ -4,6 +4,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/fold/fold_run.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/excluded_day.h"
 #include "cmd/select/seen_option.h"
 #include "libcore/options/tools.h"
 
@@ -165,6 +166,7 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
         (status = cmd_select_as_of(db, &r.query)) != 0 || (status = cmd_seen_begin(db, &r.query)) != 0)
         return cmd_finish(status);
+    cmd_warn_of_excluded_day(db, &r.query);
     if (r.with_archive) {
         struct esdb_error err = {0};
         const int rc = cmd_archive_open_for_reader(db, r.where, r.selects ? &r.query : NULL, &r.archive, &err);

@@ -11,10 +11,11 @@
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
+#include "cmd/read/doubts.h"
 #include "cmd/read/top_events.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
-#include "cmd/select/hints.h"
+#include "cmd/select/excluded_day.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
@@ -163,9 +164,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     a->explains_in_json = cmd_choice("explain", "text, json") == 1;
     a->threads = (unsigned)cmd_number_in("threads", 1, THREADS_MAX, cmd_is_served()); /* servers have their own */
     a->begin_us = a->explains ? es_monotonic_us() : 0;
-    if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && !cmd_output_is_raw() &&
-        isatty(STDERR_FILENO))
-        cmd_message("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
+    if (reverse && strcmp(reverse->option, "-r") == 0 && cmd_transform_wanted() && !cmd_output_is_raw())
+        es_hint("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
     cmd_take_ranges(q);
     if (first && has_limit)
         cmd_usage_error("--first and -n are mutually exclusive");
@@ -182,6 +182,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     cmd_select(q, args->operands, args->count);
     if (a->tally)
         es_tally_use_log_time(a->tally, cmd_log_time());
+    if (a->explains) /* JSON on standard error is for a program */
+        es_audience()->is_watched = !a->explains_in_json;
 }
 
 static void explain_json(const struct esdb_explain *x, const char *reason, uint64_t us) {
@@ -332,7 +334,7 @@ static bool can_continue(int rc, const struct esdb_query *q) {
 }
 
 static bool is_at_terminal(void) {
-    return cmd_stdout()->terminal && (isatty(STDERR_FILENO) || cmd_client_variable("WATCHED"));
+    return cmd_stdout()->terminal && es_is_watched();
 }
 
 /* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
@@ -475,6 +477,8 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     cmd_warn_of_unix_time(db, "from");
     cmd_warn_of_unix_time(db, "to");
+    cmd_warn_of_constant_statistics();
+    cmd_warn_of_excluded_day(db, &q);
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);
@@ -490,8 +494,8 @@ int main(int argc, char **argv) {
     if (status == 0)
         status = past ? past : missing;
     if (status == 0)
-        cmd_hint_at_result(db, &q, a.count);
-    if (status == 0 && a.count == 0)
+        cmd_hint_at_result(db, &q, a.count, !is_silent(&a));
+    if (status == 0 && a.count == 0 && q.limit > 0)
         cmd_suggest_for_empty(db, &q);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */
         status = cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;

@@ -190,7 +190,7 @@ static void warn_of_hidden_members(const struct field *f, struct esdb_text line)
         if (has_met[i] || !fmt_json_get(f->value, names[i]).at || fmt_json_get(line, "metadata").at != f->value.at)
             continue;
         has_met[i] = true;
-        if (i == 0 || isatty(STDERR_FILENO))
+        if (i == 0 || es_is_watched())
             es_warn(ES_WARN_ENCRYPTION,
                     "esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one", names[i],
                     f->path);

@@ -61,6 +61,14 @@ static const char *other_remedy(const struct cmd_fold_request *r) {
     return r->archive ? "" : "--with-archive includes archives; ";
 }
 
+/* The default fold lets the fields of one stream overwrite those of another. */
+static bool merges_category(const struct cmd_fold_request *r) {
+    const struct esdb_query *q = &r->query;
+
+    return r->options.kind == ESDB_FOLD_TAGGED && !(r->options.flags & (ESDB_FOLD_PER_STREAM | ESDB_FOLD_KEEP_TAGS)) &&
+           !r->name && q->stream_count == 1 && !(q->flags & ESDB_LITERAL) && fmt_text_ends(q->streams[0], "*");
+}
+
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
@@ -88,6 +96,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         cmd_suggest_for_empty(db, &r->query);
     }
+    if (status == 0 && folded > 1 && merges_category(r))
+        es_hint("all streams that match are merged into one state; for a state of each, add --per-stream");
     if (status == 0 && r->exit_status && folded == 0) /* "none" is an answer that --strict may doubt too */
         return cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;
     return status;

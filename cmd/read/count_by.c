@@ -129,9 +129,8 @@ void cmd_count_by_rank(esdb_tally *t) {
     es_tally_keep_top(t, cmd_number_in("top", 1, UINT32_MAX, 0));
     if (cmd_has("top-by") && es_tally_rank_by(t, cmd_text("top-by"), &err) != 0)
         cmd_usage_error("--top-by: %s", err.text);
-    if (cmd_has("top") && !cmd_has("top-by") && other && isatty(STDERR_FILENO))
-        cmd_message("hint: --top ranks by %s; to rank by %s, add: --top-by %s", es_tally_ranking_column(t), other,
-                    other);
+    if (cmd_has("top") && !cmd_has("top-by") && other)
+        es_hint("--top ranks by %s; to rank by %s, add: --top-by %s", es_tally_ranking_column(t), other, other);
 }
 
 void cmd_count_by_end(esdb_tally *t) {

@@ -96,7 +96,7 @@ static void describe_client(struct es_buffer *b) {
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
     cmd_add_variable(b, "PAGED", cmd_pager_threshold() > 0 ? paged : NULL);
     cmd_add_variable(b, "COLOR", out->color ? "1" : NULL);
-    cmd_add_variable(b, "WATCHED", isatty(STDERR_FILENO) ? "1" : NULL);
+    cmd_add_variable(b, "WATCHED", es_is_watched() ? "1" : NULL);
     cmd_add_variable(b, "FILES", strcmp(cmd_tool_name(), "esdb-sub") == 0 ? cmd_file_operands() : NULL);
     cmd_add_variable(b, "UTF8", cmd_locale_is_utf8() ? "1" : NULL);
     cmd_add_variable(b, "ZONE", zone_name(zone));

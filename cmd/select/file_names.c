@@ -15,7 +15,7 @@ const char *cmd_file_operands(void) {
     const struct cmd_args *args = cmd_command_line()->args;
     size_t len = 1;
 
-    if (!isatty(STDERR_FILENO))
+    if (!es_is_watched())
         return NULL;
     for (int i = 0; i < args->count; i++)
         if (strlen(args->operands[i]) + 1 < sizeof files - len && access(args->operands[i], F_OK) == 0)

@@ -2,12 +2,15 @@
 #include "cmd/select/misspelt.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "cmd/options/arguments.h"
+#include "cmd/process/served.h"
+#include "format/text/json_path.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/nearest_name.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
+#include "libcore/filter/syntax/lexer.h"
 
 /* These bound the search to a fraction of a second in a store of any size. */
 #define STREAMS_MAX 150000 /* the first names */
@@ -15,6 +18,32 @@
 
 static bool has_wildcard(struct esdb_text text) {
     return memchr(text.at, '*', text.len) || memchr(text.at, '?', text.len) || memchr(text.at, '\\', text.len);
+}
+
+static bool may_read_all(void) {
+    return !cmd_client_variable("TOKEN") || cmd_client_variable("reads_all");
+}
+
+/* ---- samples, which are no part of the result and therefore give no warnings ---- */
+
+/* Returns NULL after an error. */
+static esdb_cursor *open_newest(esdb *db, struct esdb_query *q) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    esdb_cursor *cursor = NULL;
+
+    q->flags |= ESDB_REVERSE;
+    q->step_max = EVENTS_MAX;
+    (void)esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL);
+    es_audience_swap(user);
+    return cursor;
+}
+
+static int next_silently(esdb_cursor *cursor, struct esdb_event *e) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    const int rc = esdb_cursor_next(cursor, e, NULL);
+
+    es_audience_swap(user);
+    return rc;
 }
 
 /* ---- streams ---- */
@@ -30,7 +59,7 @@ void cmd_suggest_stream(esdb *db, struct esdb_text name) {
     struct esdb_stream_info info;
     esdb_stream_list *list;
 
-    if (!isatty(STDERR_FILENO) || esdb_stream_list_open(db, fmt_text(NULL), 0, &list, NULL) != 0)
+    if (!es_is_watched() || !may_read_all() || esdb_stream_list_open(db, fmt_text(NULL), 0, &list, NULL) != 0)
         return;
     /* order-17 is another order, and no misspelling of order-1. */
     for (int n = 0; n < STREAMS_MAX && esdb_stream_list_next(list, &info, NULL) == 0; n++)
@@ -38,7 +67,7 @@ void cmd_suggest_stream(esdb *db, struct esdb_text name) {
             es_nearest_name_offer(&nearest, info.stream_id);
     esdb_stream_list_close(list);
     if (nearest.name[0])
-        cmd_message("did you mean %s%s?", nearest.name[0] == '-' ? "-- " : "", ES_SHELL_WORD(nearest.name));
+        es_hint("did you mean %s%s?", nearest.name[0] == '-' ? "-- " : "", ES_SHELL_WORD(nearest.name));
 }
 
 /* ---- categories and types ---- */
@@ -58,14 +87,10 @@ static struct esdb_text type_of(const struct esdb_event *e) {
 static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name_of)(const struct esdb_event *),
                          struct es_nearest_name *nearest) {
     struct esdb_event e;
-    esdb_cursor *cursor;
+    esdb_cursor *cursor = open_newest(db, q);
     bool exists = false;
 
-    q->flags |= ESDB_REVERSE;
-    q->step_max = EVENTS_MAX;
-    if (esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL) != 0)
-        return false;
-    for (int n = 0; !exists && n < EVENTS_MAX && esdb_cursor_next(cursor, &e, NULL) == 0; n++) {
+    for (int n = 0; cursor && !exists && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++) {
         exists = fmt_text_equal(name_of(&e), nearest->given);
         es_nearest_name_offer(nearest, name_of(&e));
     }
@@ -76,13 +101,8 @@ static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name
 /* Returns false if that would take long to find out. */
 static bool selects_nothing(esdb *db, struct esdb_query *q) {
     struct esdb_event e;
-    esdb_cursor *cursor;
-
-    q->step_max = EVENTS_MAX;
-    if (esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL) != 0)
-        return false;
-
-    bool is_empty = esdb_cursor_next(cursor, &e, NULL) == ESDB_END;
+    esdb_cursor *cursor = open_newest(db, q);
+    bool is_empty = cursor && next_silently(cursor, &e) == ESDB_END;
 
     esdb_cursor_close(cursor);
     return is_empty;
@@ -103,7 +123,7 @@ static void suggest_type(esdb *db, struct esdb_text type) {
     typed.types = &type;
     typed.type_count = 1;
     if (!has_wildcard(type) && selects_nothing(db, &typed) && find_nearest(db, &all, type_of, &nearest))
-        cmd_message("no event has the type %s; did you mean %s?", ES_SHELL_TEXT(type), ES_SHELL_WORD(nearest.name));
+        es_hint("no event has the type %s; did you mean %s?", ES_SHELL_TEXT(type), ES_SHELL_WORD(nearest.name));
 }
 
 static void suggest_category(esdb *db, struct esdb_text pattern) {
@@ -118,18 +138,86 @@ static void suggest_category(esdb *db, struct esdb_text pattern) {
     if (has_wildcard(nearest.given) || !find_nearest(db, &all, category_of, &nearest))
         return;
     snprintf(suggested, sizeof suggested, "%s-*", nearest.name);
-    cmd_message("did you mean %s?", ES_SHELL_WORD(suggested));
+    es_hint("did you mean %s?", ES_SHELL_WORD(suggested));
+}
+
+/* ---- filters that work differently in other programs ---- */
+
+static bool greps_for_pattern(void) {
+    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
+        if (strpbrk(g->value, "|*^$\\") || strstr(g->value, ".+") || strstr(g->value, "0-9") || strstr(g->value, "a-z"))
+            return true;
+    return false;
+}
+
+static void hint_at_list(const char *option) {
+    for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
+        if (strchr(g->value, ',')) {
+            es_hint("a comma is part of the name in --%s %s; for several, repeat the option: --%s A --%s B", option,
+                    ES_SHELL_WORD(g->value), option, option);
+            return;
+        }
+}
+
+static bool has_member(struct esdb_text json, struct esdb_text key) {
+    struct esdb_text value;
+
+    return json.len > 0 && *json.at == '{' && fmt_json_member(json, key, &value);
+}
+
+/* Returns whether the newest events of the query's streams have this key in their data, and never in their metadata. */
+static bool is_only_in_data(esdb *db, const struct esdb_query *q, struct esdb_text key) {
+    struct esdb_query sample = query_of_all();
+    bool is_in_data = false, is_in_metadata = false;
+    struct esdb_event e;
+
+    sample.flags = q->flags & (ESDB_ALL | ESDB_LITERAL | ESDB_REGEX);
+    sample.streams = q->streams;
+    sample.stream_count = q->stream_count;
+
+    esdb_cursor *cursor = open_newest(db, &sample);
+
+    for (int n = 0; cursor && !is_in_metadata && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++) {
+        is_in_data |= !e.binary && has_member(e.data, key);
+        is_in_metadata = has_member(e.metadata, key);
+    }
+    esdb_cursor_close(cursor);
+    return is_in_data && !is_in_metadata;
+}
+
+/* Like --where, the advised condition finds both 7 and "7". */
+static void hint_at_data(struct esdb_where where) {
+    struct es_buffer key = {0}, value = {0}, condition = {0};
+
+    if (es_jq_name_length(where.key) == where.key.len)
+        es_buffer_add_text(&key, where.key);
+    else
+        es_put_text(&key, NULL, where.key);
+    es_put_text(&value, NULL, where.value);
+    es_buffer_printf(&condition, ".data.%.*s? | tostring == %.*s", (int)key.len, cmd_buffer_text(&key).at,
+                     (int)value.len, cmd_buffer_text(&value).at);
+    es_hint("--where looks only at the metadata; for the data, use --select %s",
+            ES_SHELL_TEXT(cmd_buffer_text(&condition)));
+    es_buffer_release(&key);
+    es_buffer_release(&value);
+    es_buffer_release(&condition);
 }
 
 void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
-    if (!isatty(STDERR_FILENO) || q->flags & ESDB_INVERT)
+    if (!es_is_watched() || q->flags & ESDB_INVERT)
         return;
-
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-
+    if (greps_for_pattern())
+        es_hint("--grep finds plain text; for a regular expression, write --select '.data | test(\"a|b\")', "
+                "or name a field such as .data.message");
+    hint_at_list("type");
+    hint_at_list("tag");
+    for (size_t i = 0; i < q->where_count; i++)
+        if (is_only_in_data(db, q, q->where[i].key))
+            hint_at_data(q->where[i]);
+    if (!may_read_all())
+        return;
     for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_LITERAL | ESDB_REGEX)); i++)
         suggest_category(db, q->streams[i]);
     for (const struct cmd_given *g = cmd_first("type"); g && !(q->flags & ESDB_UPCAST); g = cmd_next(g))
         suggest_type(db, fmt_text(g->value));
-    es_audience_swap(user);
 }

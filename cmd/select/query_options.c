@@ -2,7 +2,6 @@
 #include "cmd/select/query_options.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
@@ -79,13 +78,29 @@ static void check_expression(const char *text) {
         es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
 }
 
-/* People read "until 2025-01-31" as including that day. A valid time of this length with these dashes is a date alone. */
+/* A valid time of this length with these dashes is a date alone. */
+static bool is_date(const char *text) {
+    return strlen(text) == strlen("2025-01-31") && text[4] == '-' && text[7] == '-';
+}
+
+bool cmd_selects_only_midnight(void) {
+    return cmd_was_given("until") && chosen.q.since_us == chosen.q.until_us &&
+           (is_date(cmd_text("until")) || es_has_word("yesterday today tomorrow", cmd_text("until")));
+}
+
+/* People read "until 2025-01-31" as including that day. */
 static void check_until(void) {
     const char *text = cmd_was_given("until") ? cmd_text("until") : "";
+    const bool is_checked_later = cmd_selects_only_midnight() && cmd_find_option("with-archive"); /* excluded_day.h */
 
-    if (strlen(text) == strlen("2025-01-31") && text[4] == '-' && text[7] == '-' && isatty(STDERR_FILENO))
-        cmd_message("--until %s ends at 00:00, so that day is not included; %sT23:59:59.999999 includes it", text,
-                    text);
+    if (is_date(text) && !is_checked_later)
+        es_hint("--until %s ends at 00:00, so that day is not included; %sT23:59:59.999999 includes it", text, text);
+}
+
+void cmd_change_times(struct esdb_query *q, uint64_t since_us, uint64_t until_us) {
+    struct esdb_error err = {0};
+
+    cmd_check_argument(NULL, es_selection_change_times(&chosen, q, since_us, until_us, &err), &err);
 }
 
 void cmd_select_counts_by_period(void) {

@@ -2,6 +2,7 @@
  * jq in batches. */
 #include <stdio.h>
 
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/fold/fold.h"
 
@@ -14,6 +15,7 @@ struct note {
 int es_fold_count_open(esdb_fold *f, struct esdb_error *err) {
     f->jq.program = f->program;
     f->jq.takes_events = true;
+    es_warn_of_mistakes(f->program);
     int rc = es_predicate_compile(f->program, &f->predicate, err);
     return rc == ESDB_END ? es_jq_queue_start(&f->jq, err) : rc;
 }

@@ -175,3 +175,11 @@ bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_r
     warn_of_lack(db, q, purpose, ESDB_LACK_LOST);
     return warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
 }
+
+void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+
+    if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE && check.found != ES_NOT_ARCHIVED)
+        es_hint("older events were archived; --with-archive%s includes them",
+                check.found == ES_ARCHIVED_ELSEWHERE ? "=WHERE" : "");
+}

@@ -20,6 +20,9 @@ struct es_read_purpose {
 /* Warns if the result of a read may lack events, as a fold of the same range would. Returns whether some may have been removed. */
 bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
 
+/* Gives a hint if events in the range of the query were moved to archives. */
+void es_hint_at_archives(esdb *db, const struct esdb_query *q);
+
 /* Warns if the query names "$link:NAME" of a link without a program, which never has events. */
 void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q);
 

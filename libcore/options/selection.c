@@ -445,6 +445,29 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
     return rc == 0 && s->greps_for_patterns ? extend_select(s, q, err) : rc;
 }
 
+int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint64_t since_us, uint64_t until_us,
+                              struct esdb_error *err) {
+    struct es_buffer json = {0};
+    struct es_union u;
+
+    if (s->time_paths.len == 0) {
+        q->since_us = since_us;
+        q->until_us = until_us;
+        return 0;
+    }
+
+    int rc = es_union_parse(&s->memory, q->match, &u, err);
+
+    if (rc != 0)
+        return rc;
+    es_log_time_put(&json, (const void *)s->time_paths.at, s->time_paths.len / sizeof(struct esdb_text), s->time_format,
+                    s->is_time_format_only, since_us, until_us);
+    u.log_time = es_buffer_text(&json);
+    rc = json.failed ? es_fail(err, -ENOMEM, "the filters") : es_union_write(&s->memory, &u, &q->match, err);
+    es_buffer_release(&json);
+    return rc;
+}
+
 void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->streams);
     es_buffer_release(&s->types);

@@ -92,6 +92,10 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
  * ESDB_EUSAGE: options contradict each other. */
 int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
 
+/* Changes a copy of the finished query, as if --since and --until had these values. */
+int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint64_t since_us, uint64_t until_us,
+                              struct esdb_error *err);
+
 void es_selection_release(struct es_selection *s);
 
 /* Finds the position that a beginning stands for now. 0 or a code. */

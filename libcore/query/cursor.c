@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/union.h"
 #include "libcore/index/copy_source.h"
@@ -86,6 +87,8 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
     es_select_init(&c->select, &c->filter, q->select_timeout_ms);
     c->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     c->select.reports = q->flags & ES_REPORTS_SELECT;
+    if (rc == 0 && !c->filter.is_silent)
+        es_warn_of_mistakes(q->select);
     return rc == 0 ? begin(c, err) : rc;
 }
 

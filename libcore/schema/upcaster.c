@@ -10,6 +10,7 @@
 
 #include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/union.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
@@ -166,6 +167,8 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
         esdb_upcaster_close(u);
         return es_fail(err, rc, "upcasting");
     }
+    if (!u->filter.is_silent)
+        es_warn_of_mistakes(results.select);
     *stored = rest;
     *out = u;
     return 0;

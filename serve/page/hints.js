@@ -3,15 +3,15 @@ import {el, fill} from './elements.js';
 import {request} from './requests.js';
 import {locate} from './selection.js';
 
-// The label that marks a message as a hint; see cmd/select/hints.h. Nothing here depends on what a hint says.
-const PREFIX = 'hint: ';
+// The labels of hints and warnings; see libcore/base/warning.h. Nothing here depends on what they say.
+const LABEL = /^(hint|warning): /;
 
 async function hintsFor(selection, signal) {
   const extent = await locate(selection, signal);
   if (!extent) return [];
   const response = await request('events', {...extent.query, limit: 0, explain: 'text'}, signal);
   const messages = JSON.parse(response.headers.get('Esdb-Message') ?? '""').split('\n');
-  return messages.filter(line => line.startsWith(PREFIX)).map(line => line.slice(PREFIX.length));
+  return messages.filter(line => LABEL.test(line)).map(line => line.replace(LABEL, ''));
 }
 
 // A failure is not shown here, because the list of events fails in the same way and reports it.

@@ -199,6 +199,13 @@ static void read_here(struct http_request *r) {
         sv_work(r, open_cursor);
 }
 
+/* Only the tool checks whether a range from a day to the same day leaves events out. */
+static bool may_exclude_day(const struct http_request *r) {
+    const char *since = sv_parameter(r, "since"), *until = sv_parameter(r, "until");
+
+    return r->audience.is_strict && since && until && strcmp(since, until) == 0;
+}
+
 static void begin(struct http_request *r) {
     if (!sv_offer_events(r))
         return;
@@ -211,7 +218,7 @@ static void begin(struct http_request *r) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
-    if (sv_tool_parameter(r, false))
+    if (sv_tool_parameter(r, false) || may_exclude_day(r))
         sv_read_by_tool(r);
     else
         read_here(r);

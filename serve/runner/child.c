@@ -81,6 +81,8 @@ static bool restrict_tool(struct http_request *r, struct http_child *c) {
         }
         es_buffer_add(&all, "", 1);
     }
+    if (sv_may_all(r, ESDB_STREAM_READ))
+        sv_add_variable(&all, "reads_all", "1");
     if (fmt_text_is(c->tool, "esdb-fold") && !may_read_snapshots(r, c->stream))
         sv_add_variable(&all, "NO_SNAPSHOTS", "1");
     if (fmt_text_is(c->tool, "esdb-sub")) {

@@ -17,7 +17,7 @@ enum sv_run_request {
  *   ADDRESS      stands for the store's directory in messages
  *   WIDTH        standard output is a terminal, of this width      COLOR    it has colours
  *   PAGED        output of at least so many lines goes to a pager, and is not cut to that width
- *   WATCHED      standard error is a terminal                      UTF8     the locale has that encoding
+ *   WATCHED      a person reads the messages                       UTF8     the locale has that encoding
  *   ZONE, OFFSET the time zone as in $TZ, and its seconds east of UTC
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
  *   AT_ONCE      the client would rather try another address than wait for this node's daemon or leader: RUN_DECLINED
@@ -39,6 +39,7 @@ enum sv_run_request {
  *   VERSION      set by the server: of the only stream, as in the ETag; later events are left out. -1: it did not exist
  *   EXPECT       set by the server: for esdb-stream undelete, a number as for esdb_batch_expect()
  *   TOKEN        set by the server: a version of "$tokens" at which the token was valid, and its ids (token/withdrawn.h)
+ *   reads_all    set by the server: hints may name any stream. No version of the server takes a lower-case name from a client
  *   SERVED       set by the server: standard output takes packets */
 #define RUN_VARIABLE_PREFIX "ESDB_CLIENT_"
 

@@ -39,10 +39,9 @@ needs_daemons_of() {
     [[ $1 != *esdb?httpd* ]] || needs_built esdb-httpd
 }
 
-# Runs the tested blocks of a page in a directory of its own and compares what they print. Process starts are most of the
+# Runs the tested blocks of a page in a directory of its own. Process starts are most of the
 # cost: the blocks of a page share one shell, as somebody at a keyboard would give them; it stops at the first that fails.
-run_page() {
-    local block
+run_blocks() {
     mkdir blocks work
     (cd blocks && split_blocks "$1")
     assert_exists blocks/01.sh
@@ -60,6 +59,12 @@ done >../statuses
 for pid in $(jobs -p); do kill -KILL -- "-$pid" || true; done
 SESSION
     setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
+}
+
+# Runs them, and compares what they print.
+run_page() {
+    local block
+    run_blocks "$1"
     for block in blocks/*.sh; do
         run grep " ${block##*/}" statuses
         [ "${output%% *}" = 0 ] || [ "${output%% *}" = 141 ] ||
@@ -68,6 +73,11 @@ SESSION
         matches "${block%.sh}.out" "${block%.sh}.actual" ||
             fail "$(echo "$1:"; cat "$block"; diff "${block%.sh}.out" "${block%.sh}.actual")"
     done
+}
+
+# as_if_watched COMMAND...: the tools give the hints and warnings that they give at a terminal.
+as_if_watched() {
+    ESDB_CLIENT_WATCHED=1 "$@"
 }
 
 # A store "shop" and the files that examples name.
@@ -97,9 +107,9 @@ run_examples() {
         case $command in
         *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=\$ASAN_OPTIONS:detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
         esac
-        run timeout 60 bash -c "set -o pipefail; $command" </dev/null
+        run as_if_watched timeout 60 bash -c "set -o pipefail; $command" </dev/null
         [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"
-        [[ $output != *": warning: "* ]] || fail "$1: $command: $output"
+        [[ $output != *": warning: "* && $output != *": hint: "* ]] || fail "$1: $command: $output"
         count=$((count + 1))
     done 3< <(examples "$1")
     [ "$count" -gt 0 ] || fail "$1 has no examples"

@@ -23,11 +23,11 @@ load ../lib/pages
 
 @test "hints arrive with the label by which the page selects them" {
     local label
-    label=$(sed -n "s/^const PREFIX = '\(.*\)';/\1/p" "$REPO/serve/page/hints.js")
+    label=$(sed -n "s,^const LABEL = /\(.*\)/;,\1,p" "$REPO/serve/page/hints.js")
     assert [ -n "$label" ]
     start_server
     expect 200 GET '/events?select=.status%3D200&limit=0&explain=text'
-    assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(startswith($l))) | length')" 2
+    assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(test($l))) | length')" 2
 }
 
 @test "docs/operating/browser.md runs and prints what it shows" { run_page docs/operating/browser.md; }

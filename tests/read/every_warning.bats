@@ -178,11 +178,13 @@ LONG_STATE='reduce=.%2B[$event]'
     small_answer '/lag?'
 }
 
-@test "doubtful-argument: a selector reads the environment" {
+@test "doubtful-argument: a selector reads the environment, or a field that events lack" {
     given 1 2
     tool_and_address esdb-read s --select 'env.A == null'
     both_answers 'select=env.A==null'
     python_read 'select="env.A == null"'
+    both_answers 'select=.ms==null'
+    python_read 'select=".ms == null"'
 }
 
 @test "unparsed-lines: a line has another form" {

@@ -12,13 +12,13 @@ at_terminal() {
     NO_COLOR=1 PAGER=cat script -qec "${*@Q}" /dev/null </dev/null | tr -d '\r'
 }
 
-@test "each slip gets its hint at a terminal, and none in a script" {
+@test "each slip is pointed out at a terminal" {
     requests
     run at_terminal esdb-read s --count --select '.data.ms = 5'
-    assert_output $'esdb-read: hint: = assigns a value, which counts as true for every event; to compare, write ==\n4'
+    assert_output $'esdb-read: warning: = assigns a value, which counts as true for every event; to compare, write == [doubtful-argument]\n4'
     for command in 'read s --select' 'read s --jq' 'fold s --count' 'tail s --until-end --select' 'sub create n s --select'; do
         run at_terminal esdb $command '.ms == $n' --argjson n 5
-        assert_output --partial 'hint: events have no .ms; for a member of the data, write .data.ms'
+        assert_output --partial 'events have no .ms; for a member of the data, write .data.ms'
     done
     for condition in '.data.ms < 100' '(100 >= .data.ms)'; do
         run at_terminal esdb-read s --count --select "$condition"
@@ -26,7 +26,7 @@ at_terminal() {
         advice=${lines[0]##*add: }
         assert_equal "$(at_terminal esdb-read s --count --select "$condition $advice")" 1
     done
-    assert_equal "$(esdb-read s --count --select '.ms = 5' 2>&1)" 4
+    assert_equal "$(esdb-read s --count --select '.data.ms < 100' 2>&1)" 3
 }
 
 @test "correct conditions get no hint" {

@@ -226,15 +226,15 @@ ledger() {
     esdb-append -q -t OrderPlaced --no-data order-1
     esdb-append -q -t OrderPaid --no-data "ann's cart"
     run at_terminal 'esdb-read ordr-1'
-    assert_line 'esdb-read: did you mean order-1?'
+    assert_line 'esdb-read: hint: did you mean order-1?'
     run at_terminal "esdb-fold 'anns cart'"
-    assert_line "esdb-fold: did you mean 'ann'\\''s cart'?"
+    assert_line "esdb-fold: hint: did you mean 'ann'\\''s cart'?"
     run at_terminal "esdb-read 'orders-*'"
-    assert_output "esdb-read: did you mean 'order-*'?"
+    assert_output "esdb-read: hint: did you mean 'order-*'?"
     run at_terminal 'esdb-read --all -t orderplaced'
-    assert_output 'esdb-read: no event has the type orderplaced; did you mean OrderPlaced?'
+    assert_output 'esdb-read: hint: no event has the type orderplaced; did you mean OrderPlaced?'
     run at_terminal 'esdb-fold --all -t OrderPayed --count true'
-    assert_line 'esdb-fold: no event has the type OrderPayed; did you mean OrderPaid?'
+    assert_line 'esdb-fold: hint: no event has the type OrderPayed; did you mean OrderPaid?'
 }
 
 @test "nothing is suggested for another number, a type that exists, or a script" {

@@ -106,7 +106,7 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
 @test "--until with a date alone says at a terminal that the day is not included, and its advice includes it" {
     two_orders
     run at_terminal 80 'esdb-read --all --count --until 2023-11-14'
-    assert_output 'esdb-read: --until 2023-11-14 ends at 00:00, so that day is not included; 2023-11-14T23:59:59.999999 includes it
+    assert_output 'esdb-read: hint: --until 2023-11-14 ends at 00:00, so that day is not included; 2023-11-14T23:59:59.999999 includes it
 0'
     run at_terminal 80 'esdb-read --all --count --until 2023-11-14T23:59:59.999999'
     assert_output 2

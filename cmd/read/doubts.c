@@ -1,0 +1,130 @@
+/* doubts.c: see doubts.h. */
+#include "cmd/read/doubts.h"
+
+#include "cmd/options/arguments.h"
+#include "cmd/options/parser.h"
+#include "cmd/process/served.h"
+#include "libcore/base/warning.h"
+#include "libcore/filter/native/path.h"
+#include "libcore/ops/reader_checks.h"
+
+#define DAY_US UINT64_C(86400000000)
+
+static bool is_number(const char *text) {
+    return text && *text && !text[strspn(text, "0123456789")];
+}
+
+/* ---- statistics ---- */
+
+/* The sum of a number is a way to count. */
+void cmd_warn_of_constant_statistics(void) {
+    const bool is_route = cmd_client_variable("ROUTE");
+
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        const char *name = g->row->name;
+
+        if (!is_number(g->value) || !name || !es_has_word("last min max mean distinct", name))
+            continue;
+        if (strcmp(name, "last") == 0)
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                    "%slast is a statistic of a field, such as .data.ms; for the newest events, use %s%s",
+                    is_route ? "" : "--", is_route ? "reverse&limit=" : "--reverse --limit ", g->value);
+        else
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
+                    "%s%s is a statistic of a field, such as .data.ms, but %s is the same for every event",
+                    is_route ? "" : "--", name, g->value);
+    }
+}
+
+void cmd_hint_at_text_data(const struct esdb_event *e) {
+    struct es_value data;
+    struct es_path path;
+
+    if (!cmd_has("count-by") || !strstr(cmd_text("count-by"), ".data.") || !es_is_watched())
+        return;
+    if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
+        es_hint("the data of the first event is text, which has no members; to split it into fields, "
+                "add an option like --parse '<first> <rest>'");
+}
+
+/* Beside keys or other statistics, it is plain that a number is wanted. */
+static void hint_at_distinct(void) {
+    unsigned columns = 0;
+
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
+        columns += g->row->name && es_has_word("count-by sum min max mean distinct last percentile", g->row->name);
+    if (columns == 1 && cmd_has("distinct"))
+        es_hint("--distinct counts the different values; to list them, use --count-by instead");
+}
+
+/* ---- ranges ---- */
+
+/* The day of the first event does not count, because a date alone means its midnight. */
+static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
+    struct esdb_query all;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+
+    esdb_query_init(&all);
+    all.flags |= ESDB_ALL;
+    all.limit = 1;
+    if (esdb_cursor_resume(db, &all, NULL, 0, &cursor, NULL) != 0)
+        return false;
+
+    bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us + DAY_US < e.epoch_us;
+
+    esdb_cursor_close(cursor);
+    return is_before;
+}
+
+static void hint_at_log_time(esdb *db, const struct esdb_query *q) {
+    bool has_until = cmd_has("until");
+    bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
+    bool checks_time = (has_until || has_date) && !cmd_has("log-time") && !cmd_has("with-archive");
+
+    if (checks_time && is_before_first_event(db, has_until ? q->until_us : q->since_us))
+        es_hint("%s is before the first event was appended; for the time in the log itself, add "
+                "--log-time .data, or a path such as .data.time",
+                has_until ? "--until" : "--since");
+}
+
+/* The numbers could be versions of the only stream, and its versions differ from its positions. pos:N says what it means. */
+static void hint_at_versions(esdb *db, const struct esdb_query *q) {
+    const char *from = is_number(cmd_text("from")) ? cmd_text("from") : "0";
+    const char *to = is_number(cmd_text("to")) ? cmd_text("to") : "";
+    struct esdb_stream_info info;
+
+    if ((strcmp(from, "0") == 0 && !*to) || cmd_has("versions") || q->stream_count != 1 || q->flags & ESDB_REGEX ||
+        esdb_stream_info(db, q->streams[0], &info, NULL) != 0)
+        return;
+    if (info.last_position != info.last_version && (*to ? q->to_position : q->from_position) <= info.last_version)
+        es_hint("--from and --to are positions in the whole store; for versions of this stream, use --versions %s..%s",
+                from, to);
+}
+
+/* ---- removed events ---- */
+
+static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
+    const struct es_audience *a = es_audience();
+    const bool has_only_newest = q->flags & ESDB_REVERSE && count == q->limit;
+    const bool has_start = cmd_has("since") || cmd_has("versions");
+
+    if (cmd_has("with-archive") || cmd_has("from") || a->heard & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS) ||
+        !es_wants_caution(ES_WARN_REMOVED_EVENTS))
+        return;
+    if (count == 0 && esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
+        es_hint("retention has removed events in the selected range; --with-archive includes archived ones");
+    if (count > 0 && is_listing && !has_only_newest && !has_start && q->id_count == 0)
+        es_hint_at_archives(db, q);
+}
+
+void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
+    if (!es_is_watched())
+        return;
+    hint_at_log_time(db, q);
+    if (q->limit == 0) /* no result was wanted */
+        return;
+    hint_at_distinct();
+    hint_at_versions(db, q);
+    hint_at_removals(db, q, count, is_listing);
+}

@@ -1,0 +1,16 @@
+/* doubts.h: options of esdb-read that are valid, but are often meant otherwise. */
+#ifndef CMD_READ_DOUBTS_H
+#define CMD_READ_DOUBTS_H
+
+#include "libcore/esdb.h"
+
+/* Warns of a statistic of a mere number, like --last 5. */
+void cmd_warn_of_constant_statistics(void);
+
+/* Given the first event that --count-by counts, points out that its data is text if a key is a member of the data. */
+void cmd_hint_at_text_data(const struct esdb_event *e);
+
+/* Gives the hints after a read that found `count` events, and printed them if it is a listing. */
+void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing);
+
+#endif

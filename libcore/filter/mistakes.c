@@ -1,0 +1,139 @@
+/* mistakes.c: see mistakes.h. */
+#include "libcore/filter/mistakes.h"
+
+#include <stdio.h>
+
+#include "libcore/base/field_names.h"
+#include "libcore/base/warning.h"
+#include "libcore/filter/native/json_value.h"
+#include "libcore/filter/syntax/jq_arguments.h"
+#include "libcore/filter/syntax/lexer.h"
+
+#define DEPTH_MAX 200u /* a chain of steps nests without limit, but the stack has one */
+
+static bool is_call(const struct es_syntax *s, const char *name) {
+    return s->kind == ES_SYNTAX_CALL && s->first && fmt_text_is(s->name, name);
+}
+
+/* ---- a field that events do not have ---- */
+
+bool es_is_absent_field(const struct es_syntax *s) {
+    return s->kind == ES_SYNTAX_INDEX && s->first->kind == ES_SYNTAX_INPUT && es_syntax_is_plain_string(s->last) &&
+           es_field_by_name(s->last->name) == ES_FIELDS;
+}
+
+const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
+    const struct esdb_text name = s->last->name;
+    const char *field = es_field_for_short_name(name);
+    const char *quote = name.len > 0 && es_jq_name_length(name) == name.len ? "" : "\"";
+    char step[ES_ABSENT_FIELD_ROOM / 4];
+
+    snprintf(step, sizeof step, ".%s%.*s%s", quote, (int)name.len, name.at, quote);
+    if (field)
+        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; write .%s, or .data%s for a member of the data", step,
+                 field, step);
+    else
+        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write .data%s", step, step);
+    return room;
+}
+
+/* Returns an absent field without which the node, whose input is the event, has no useful value. NULL: none is certain. */
+static const struct es_syntax *needed_absent_field(const struct es_syntax *s, unsigned depth) {
+    const struct es_syntax_traits *traits = &es_syntax_traits[s->kind];
+    const bool has_alternatives =
+        s->kind == ES_SYNTAX_OR || s->kind == ES_SYNTAX_ALTERNATIVE || s->kind == ES_SYNTAX_COMMA;
+    const struct es_syntax *found = NULL;
+
+    if (es_is_absent_field(s))
+        return s;
+    if (depth == DEPTH_MAX || s->kind == ES_SYNTAX_OBJECT || s->kind == ES_SYNTAX_TEMPLATE)
+        return NULL; /* the other members, or the rest of the text, may be what counts */
+    if (traits->flow == ES_FLOW_SPECIAL && !traits->is_step && s->kind != ES_SYNTAX_PIPE && !is_call(s, "select"))
+        return NULL;
+    for (const struct es_syntax *part = s->first; part; part = part->next) {
+        const struct es_syntax *field = needed_absent_field(part, depth + 1);
+
+        if (!field && has_alternatives)
+            return NULL;
+        found = found ? found : field;
+        if (s->kind == ES_SYNTAX_PIPE && part->kind != ES_SYNTAX_INPUT && !is_call(part, "select"))
+            break; /* the next part does not get the event */
+    }
+    return found;
+}
+
+/* ---- = for == ---- */
+
+/* Only the truth of the node's output counts. */
+static bool tests_assignment(const struct es_syntax *s) {
+    if (s->kind == ES_SYNTAX_ASSIGN)
+        return fmt_text_is(s->last->sign, "=");
+    if (s->kind == ES_SYNTAX_PIPE || s->kind == ES_SYNTAX_GROUP || is_call(s, "select"))
+        return tests_assignment(s->last);
+    if (es_syntax_traits[s->kind].flow != ES_FLOW_TESTS)
+        return false;
+    for (const struct es_syntax *part = s->first; part; part = part->next)
+        if (tests_assignment(part))
+            return true;
+    return false;
+}
+
+/* ---- a capture that is compared with a number ---- */
+
+enum value { UNKNOWN, NUMBER, CAPTURES /* the object that capture() makes */, CAPTURED_TEXT };
+
+/* Returns what the node outputs, and sets *compares if it contains such a comparison. */
+static enum value follow_captures(const struct es_syntax *s, enum value input, unsigned depth, bool *compares) {
+    const bool passes_input = es_syntax_traits[s->kind].flow != ES_FLOW_SPECIAL || s->kind == ES_SYNTAX_PIPE ||
+                              s->kind == ES_SYNTAX_INDEX || is_call(s, "select");
+    enum value first = UNKNOWN, last = UNKNOWN;
+
+    if (depth == DEPTH_MAX || s->kind == ES_SYNTAX_DEFINE) /* it may define its own capture */
+        return UNKNOWN;
+    for (const struct es_syntax *part = s->first; part; part = part->next) {
+        last = follow_captures(part, passes_input ? input : UNKNOWN, depth + 1, compares);
+        first = part == s->first ? last : first;
+        input = s->kind == ES_SYNTAX_PIPE ? last : input;
+    }
+    if (s->kind == ES_SYNTAX_COMPARE)
+        *compares |= (first == CAPTURED_TEXT && last == NUMBER) || (first == NUMBER && last == CAPTURED_TEXT);
+    if (s->kind == ES_SYNTAX_INPUT || is_call(s, "select"))
+        return input;
+    if (s->kind == ES_SYNTAX_PIPE || s->kind == ES_SYNTAX_GROUP)
+        return last;
+    if (s->kind == ES_SYNTAX_NUMBER || s->kind == ES_SYNTAX_NEGATE)
+        return NUMBER;
+    if (s->kind == ES_SYNTAX_INDEX && first == CAPTURES)
+        return CAPTURED_TEXT;
+    return is_call(s, "capture") ? CAPTURES : UNKNOWN;
+}
+
+/* ---- all of them ---- */
+
+struct es_mistakes es_find_mistakes(const struct es_syntax *condition) {
+    struct es_mistakes found = {.absent_field = needed_absent_field(condition, 0),
+                                .tests_assignment = tests_assignment(condition)};
+
+    follow_captures(condition, UNKNOWN, 0, &found.compares_capture);
+    return found;
+}
+
+void es_warn_of_mistakes(struct esdb_text condition) {
+    if (!condition.at)
+        return;
+
+    struct es_pool memory = {0};
+    const struct es_syntax_tree tree = es_syntax_parse(es_jq_own_text(condition, NULL), &memory);
+    const struct es_mistakes found = tree.is_complete ? es_find_mistakes(tree.root) : (struct es_mistakes){0};
+    char room[ES_ABSENT_FIELD_ROOM];
+
+    if (found.tests_assignment)
+        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, ES_ASSIGNMENT_ADVICE);
+    if (found.absent_field)
+        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the condition: %s",
+                     es_describe_absent_field(found.absent_field, room));
+    if (found.compares_capture)
+        es_warn_once(ES_WARN_TEXT_ORDER, "a capture is text, which in jq is greater than every number; convert it, "
+                                         "as in (capture(\"(?<ms>[0-9]+)\").ms | tonumber) > 100");
+    es_pool_release(&memory);
+}

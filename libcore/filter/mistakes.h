@@ -1,0 +1,30 @@
+/* mistakes.h: conditions that are valid jq, but cannot be meant.
+ *
+ * A mistake follows from the text of the condition alone, whatever the events are. So it is a warning for everybody, in every
+ * interface. Anything that a correct condition could contain is left to the hints of the tools. */
+#ifndef ES_FILTER_MISTAKES_H
+#define ES_FILTER_MISTAKES_H
+
+#include "libcore/filter/syntax/tree.h"
+
+struct es_mistakes {
+    const struct es_syntax *absent_field; /* like .ms: the result depends on it, and it has no alternative; or NULL */
+    bool tests_assignment;                /* = stands where == was meant */
+    bool compares_capture;                /* with a number, although a capture is text */
+};
+
+struct es_mistakes es_find_mistakes(const struct es_syntax *condition);
+
+/* Warns of each mistake in a condition whose input is an event. The condition may be absent. */
+void es_warn_of_mistakes(struct esdb_text condition);
+
+/* Returns whether the node takes a member from its input that no event has. */
+bool es_is_absent_field(const struct es_syntax *s);
+
+/* Says so in `room`, with what to write instead, and returns that. */
+#define ES_ABSENT_FIELD_ROOM 400
+const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]);
+
+#define ES_ASSIGNMENT_ADVICE "= assigns a value, which counts as true for every event; to compare, write =="
+
+#endif

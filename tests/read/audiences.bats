@@ -1,0 +1,116 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2154 # variables of jq; run sets stderr
+# Who hears a doubt: everybody, a person and --strict, or only a person. every_warning.bats has the other interfaces.
+load ../lib/load
+load ../lib/http
+
+DAY=(--since 2024-03-05 --until 2024-03-05)
+
+requests() {
+    export TZ=UTC
+    new_store requests
+    printf '{"stream_id":"%s","event_type":"%s","epoch_us":1709632800000000,"data":%s}\n' other-1 Secret '{}' \
+        web error '{"ms":5,"line":"took 5","day":"2024-03-05","at":"2024-03-05T10:00:00Z"}' \
+        web warn '{"ms":500,"line":"took 500","day":"2024-03-05","at":"2024-03-05T11:00:00Z"}' | esdb-append -q --preserve
+    start_server
+}
+
+at_terminal() {
+    NO_COLOR=1 PAGER=cat script -qec "${*@Q} >/dev/null" /dev/null </dev/null
+}
+
+# heard_by everybody|strict|person|nobody TEXT COMMAND...: in the directory and by address.
+heard_by() {
+    # How often the text appears at a terminal, in a script and with --strict, and then the status with --strict.
+    local -A expected=([everybody]='1 1 1 9' [strict]='1 0 1 9' [person]='1 0 0 0' [nobody]='0 0 0 0')
+    local store seen
+    for store in "$ESDB_STORE" "$URL"; do
+        at_terminal "${@:3}" -S "$store" >terminal
+        "${@:3}" -S "$store" >/dev/null 2>script
+        run --separate-stderr "${@:3}" -S "$store" --strict
+        printf %s "$stderr" >strict
+        seen="$(grep -hcF -e "$2" terminal script strict | xargs) $status" || true
+        [ "$seen" = "${expected[$1]}" ] || fail "${*:3} -S $store: $seen: $(cat terminal script strict)"
+    done
+}
+
+@test "everybody is warned of a command that cannot be meant" {
+    requests
+    for condition in '.ms > 9' 'select(.data.ms and .ms)' '.ms == 1 or .b == 2' '.["ms"].a | not'; do
+        heard_by everybody 'write .data.ms' esdb-read web --select "$condition"
+    done
+    heard_by everybody 'write .event_type' esdb-read web --upcast --select '.type == $t' --arg t error
+    heard_by everybody 'write ==' esdb-fold web --count '.data | .ms = 5'
+    heard_by everybody 'write ==' esdb-tail web --until-end --select '.data.ms = 5'
+    heard_by everybody 'a capture is text' esdb-read web --select '.data.line | capture("(?<n>[0-9]+)") | 100 < .n'
+    heard_by everybody '--reverse --limit 5' esdb-read web --last 5
+    expect 200 GET '/streams/web?last=5'
+    assert_regex "$(header Esdb-Message)" 'reverse&limit=5'
+}
+
+@test "a subscription with such a condition warns its own runs, and nobody else" {
+    requests
+    run -0 esdb-sub create slow web --from start --select '.ms > 9'
+    assert_output --partial 'write .data.ms'
+    run -9 esdb-tail --name slow --once --strict
+    run -0 esdb-sub info slow
+    assert_equal "$(jq .checkpoint <<<"$output")" "$(esdb-sub create new web --from start && esdb-sub info new | jq .checkpoint)"
+    for command in 'sub list' stat doctor 'scavenge --keep 1 --no-require-snapshot web'; do
+        # shellcheck disable=SC2086 # several words
+        run esdb $command
+        refute_output --partial 'events have no'
+    done
+}
+
+@test "a condition that can be meant is no doubt for a script" {
+    requests
+    for condition in '(.ms // .data.ms) > 9' '.ms > 9 or .data.ms > 9' 'if .ms then .ms else .data.ms end'; do
+        heard_by person 'write .data.ms' esdb-read web --select "$condition"
+    done
+    heard_by person 'write ==' esdb-read web --select '.n = .data.ms | .n > 9'
+    heard_by nobody esdb esdb-read web --select '.data.line | (capture("(?<n>[0-9]+)").n | tonumber) > 9'
+    heard_by nobody esdb esdb-read web --select '.logged_us > 0' --log-time .data.at --sum 1
+}
+
+@test "a person and --strict are told if a range from a day to the same day leaves events out" {
+    requests
+    heard_by strict '--until 2024-03-05T23:59:59.999999' esdb-read web "${DAY[@]}"
+    heard_by strict 'left out' esdb-fold web --count true "${DAY[@]}" --log-time .data.at
+    heard_by nobody esdb esdb-read web "${DAY[@]}" --log-time .data.day
+    heard_by nobody esdb esdb-read web "${DAY[@]}" --select '.data.ms > 999'
+    expect 409 GET '/streams/web?since=2024-03-05&until=2024-03-05&strict'
+    assert_output --partial 'until=2024-03-05T23'
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    heard_by strict 'left out' esdb-read web -t error "${DAY[@]}" --with-archive
+}
+
+@test "only a person is told what else may have been meant" {
+    requests
+    heard_by person 'repeat the option' esdb-read web --type error,warn
+    heard_by person 'did you mean error?' esdb-read web --type eror
+    heard_by person 'plain text' esdb-tail web --until-end --grep 'a|b'
+    heard_by person '--versions 1..' esdb-read web --from 1
+    heard_by nobody esdb esdb-read web --from pos:1
+    heard_by person --count-by esdb-read web --distinct .data.ms
+    heard_by person --per-stream esdb-fold '*'
+    heard_by person '-r is --reverse' esdb-read web -r --jq .data
+    heard_by person 'only at the metadata' esdb-read web --where ms=5
+    assert_equal "$(esdb-read web --count --select "$(cut -d\' -f2 terminal)")" 1
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    heard_by person 'older events were archived' esdb-read web
+    heard_by nobody esdb esdb-read web -r -n 1
+}
+
+@test "hints name no stream or type that the client may not read" {
+    requests
+    stop_server
+    esdb-token keygen admin.key | xargs esdb-token trust
+    start_server
+    export ESDB_TOKEN_FILE=$PWD/token
+    for grant in '*:3' 'othr-*:0'; do
+        esdb-token issue --key admin.key --allow "stream/read=${grant%:*}" >token
+        run at_terminal sh -c 'esdb-read -S "$0" "othr-*" -t Secrt; esdb-read -S "$0" othr-1' "$URL"
+        assert_output --partial 'othr-1: no such stream'
+        assert_equal "$(grep -c 'did you mean' <<<"$output")" "${grant#*:}"
+    done
+}
