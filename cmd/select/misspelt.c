@@ -206,9 +206,8 @@ static void hint_at_data(struct esdb_where where) {
 void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
     if (!es_is_watched() || q->flags & ESDB_INVERT)
         return;
-    if (greps_for_pattern())
-        es_hint("--grep finds plain text; for a regular expression, write --select '.data | test(\"a|b\")', "
-                "or name a field such as .data.message");
+    if (greps_for_pattern() && !cmd_has("extended-regexp"))
+        es_hint("--grep finds plain text; for a regular expression, add -E");
     hint_at_list("type");
     hint_at_list("tag");
     for (size_t i = 0; i < q->where_count; i++)

@@ -89,6 +89,7 @@ heard_by() {
     heard_by person 'repeat the option' esdb-read web --type error,warn
     heard_by person 'did you mean error?' esdb-read web --type eror
     heard_by person 'plain text' esdb-tail web --until-end --grep 'a|b'
+    heard_by nobody esdb esdb-read web -E --grep 'x|z'
     heard_by person '--versions 1..' esdb-read web --from 1
     heard_by nobody esdb esdb-read web --from pos:1
     heard_by person --count-by esdb-read web --distinct .data.ms

@@ -64,12 +64,11 @@ setup() {
 @test "slips with text logs get hints, whose advice works" {
     run -0 esdb-read app --explain --grep 'a|b'
     assert_output --partial 'hint: --grep finds plain text'
-    local advised=${output#*--select \'}
-    advised=${advised%%\'*}
-    run -0 esdb-read app --select "$advised" --count
+    assert_output --partial 'add -E'
+    run -0 esdb-read app --grep 'a|b' -E --count
     assert_output 3
     printf 'caf\351\n' | esdb-append -q --lines -t Line latin
-    run -8 esdb-read latin --select "$advised" --count
+    run -8 esdb-read latin --select '.data | test("a|b")' --count
     run -0 esdb-read app latin --select '.data // (.data_base64 | @base64d) | test("a|b")' --count
     assert_output 4
     run -0 esdb-read app --explain --count-by .data.status
