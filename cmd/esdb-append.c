@@ -14,6 +14,7 @@
 #include "cmd/append/delivered_input.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
 #include "libcore/import/mapping.h"
 #include "libcore/options/append_options.h"
@@ -22,8 +23,9 @@ static const struct cmd_tool tool = {
     .name = "esdb-append",
     .synopsis = "[options] [STREAM]",
     .summary = "append events from arguments or standard input",
-    .main_options = "data type csv map expect atomic lines store",
+    .main_options = "data no-data type json lines csv expect store",
     .examples = "esdb-append -t Placed -d total=12 -d note=late order-1\n"
+                "echo '{\"total\":12}' | esdb-append --json -t Placed order-1\n"
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb-append order-1\n"
                 "# Import a table; input may be compressed\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
@@ -33,9 +35,9 @@ static const struct cmd_tool tool = {
                 "[ \"$(esdb-read --all --tag seat:12a --count --seen s)\" = 0 ] &&\n"
                 "    esdb-append --seen s -t Booked --tag seat:12a --no-data order-7\n"
                 "# Import arbitrary JSON\n"
-                "esdb-append --map event_type=.kind --map stream_id='host-{.host}' <log.json\n"
+                "esdb-append --map type=.kind --map stream='host-{.host}' <log.json\n"
                 "# Import history that is not in order, with its times\n"
-                "esdb-append --csv --sort --map epoch_us=.time -t Step steps <log.csv\n"
+                "esdb-append --csv --sort --map time=.time -t Step steps <log.csv\n"
                 "# Import an export that overlaps the last one, with timestamps out of order\n"
                 "esdb-append --skip-known --preserve --raise-times <export.jsonl\n"
                 "# Continue a source after the last entry that was stored\n"
@@ -54,7 +56,7 @@ static const struct cmd_tool tool = {
                 "esdb-append -q --csv -t Sale --resume in --finished --files 'in/*.csv' sales\n"
                 "# A stream for each host's folder; first see what that would do\n"
                 "esdb-append --dry-run --lines -t Line --resume hosts \\\n"
-                "    --files 'hosts/**/*.log*' --exclude '*.xz' --map 'stream_id={file.folder}'\n"
+                "    --files 'hosts/**/*.log*' --exclude '*.xz' --map 'stream={file.folder}'\n"
                 "# Append each line of a log file as it is written\n"
                 "tail -F /var/log/syslog | esdb-append --lines -t Line syslog\n"
                 "esdb-append --raw --content-type image/png -t Scan scans <page.png\n"
@@ -156,6 +158,9 @@ static void parse_option(struct parsed *p, const struct cmd_given *g) {
 static void check_event(struct parsed *p) {
     struct esdb_import_options *o = &p->request.import;
 
+    if (o->form == ESDB_IMPORT_VALUES)
+        cmd_usage_error("%s builds an event from arguments; leave out --json, which reads standard input",
+                        p->event.given);
     if (o->form != ESDB_IMPORT_JSON || o->resume || o->map_count > 0)
         cmd_usage_error("%s builds an event from arguments: %s cannot be used with it", p->event.given,
                         o->resume          ? "--resume"
@@ -213,6 +218,26 @@ static void check(struct parsed *p) {
         es_warn(ES_WARN_IGNORED_OPTION, "--source generates the event ids, which replace those of --event-id");
 }
 
+/* Guesses which option the operands beside STREAM were meant for. */
+static void refuse_operands(const struct cmd_args *args) {
+    const char *type = cmd_has("type") ? "" : "-t TYPE ";
+
+    for (int i = args->count - 1; i >= 0; i--) {
+        const char *word = args->operands[i];
+
+        if (*word == '{' || strchr(word, '='))
+            cmd_usage_error("too many arguments; give the data with an option: %s-d %s", type, ES_SHELL_WORD(word));
+        if (strcmp(word, "-") == 0)
+            cmd_usage_error("too many arguments; leave out -, because standard input is read by default");
+    }
+    if (access(args->operands[args->count - 1], R_OK) == 0 || access(args->operands[0], R_OK) == 0)
+        cmd_usage_error("too many arguments; to import a file, redirect it: esdb-append STREAM <FILE");
+    if (cmd_has("idempotent") && !cmd_has("event-id"))
+        cmd_usage_error("too many arguments; --idempotent takes no value: use --idempotent --event-id ID");
+    cmd_usage_error("too many arguments; use esdb-append -t TYPE -d KEY=VALUE STREAM; for several streams, give each "
+                    "event a stream_id");
+}
+
 static void parse(struct parsed *p, struct cmd_args *args) {
     struct esdb_import_options *o = &p->request.import;
 
@@ -233,9 +258,7 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     o->resume = cmd_text("resume");
     p->append.quiet = cmd_has("quiet");
     if (args->count > 1)
-        cmd_usage_error(access(args->operands[args->count - 1], R_OK) == 0
-                            ? "too many arguments; to import a file, redirect it: esdb-append STREAM <FILE"
-                            : "too many arguments; for several streams, give each event a stream_id");
+        refuse_operands(args);
     if (args->count == 1) {
         if (args->operands[0][0] == '\0')
             cmd_usage_error("the stream's name is empty");

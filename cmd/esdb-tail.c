@@ -1,6 +1,5 @@
 /* esdb-tail: prints the newest events, then every new one as it is appended. */
 #include <stdio.h>
-#include <unistd.h>
 
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/served.h"
@@ -19,7 +18,7 @@ static const struct cmd_tool tool = {
     .name = "esdb-tail",
     .synopsis = "[options] STREAM...\n[options] --all\n[options] STREAM...|--all --exec -- COMMAND [ARGUMENT...]",
     .summary = "follow streams: print the last events, then new ones",
-    .main_options = "all type lines from until-end name exec store",
+    .main_options = "all type lines from limit once name exec",
     .examples = "esdb-tail orders-1\n"
                 "esdb-tail 'orders-*' --type OrderPlaced -n 0\n"
                 "# Run a command for each new event\n"
@@ -31,15 +30,17 @@ static const struct cmd_tool tool = {
                 "# What happened in the last hour, then live\n"
                 "esdb-tail --all --since -1h\n"
                 "# Include notices of erased events\n"
-                "esdb-tail 'orders-*' --from start --erasures --until-end\n"
+                "esdb-tail 'orders-*' --from start --erasures --once\n"
                 "# Catch up and end\n"
-                "esdb-tail --all --from 5000 --until-end",
+                "esdb-tail --all --from 5000 --once\n"
+                "# Wait for one event, for at most a second\n"
+                "timeout 1 esdb-tail --all --from start --limit 1",
     .notes = "Past and new events come in order of positions, without gaps or duplicates.\n"
-             "A stream that does not exist yet is waited for (with --until-end: exit 4).\n"
+             "A stream that does not exist yet is waited for (with --once and no --name: exit 4).\n"
              "The marker line of --heartbeat is {\"heartbeat\":true,\"position\":N,\"epoch_us\":NOW}: every matching\n"
              "event before position N was printed.\n"
              "The tool stops when its output is closed, and exits with status 0 on SIGINT and SIGTERM;\n"
-             "with --until-end, it ends by the signal.\n"
+             "with --once or --limit and no --name, it ends by the signal.\n"
              "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
              "{source}; the environment has the same as ESDB_POSITION and so on. In the script of sh -c, use\n"
@@ -81,7 +82,6 @@ static void take_named_options(struct tail *t) {
     t->o.consume.change = cmd_has("change");
     t->o.consume.wait = cmd_has("wait");
     t->o.consume.group = cmd_has("group");
-    t->o.consume.once = cmd_has("once");
     t->if_free = cmd_has("if-free");
     t->exit_status = cmd_has("exit-status");
     t->pull = cmd_has("pull");
@@ -97,8 +97,11 @@ static void take_named_options(struct tail *t) {
     }
     for (const struct cmd_given *g = cmd_first("ack-every"); g; g = cmd_next(g))
         take_ack_every(t, g);
+    if (!t->name && (t->exit_status || t->o.consume.wait))
+        cmd_usage_error("%s requires --name; to stop at the end, use --once; to wait for one event, use --limit 1",
+                        first->option);
     if (!t->name)
-        cmd_usage_error("%s requires --name", first->option);
+        cmd_usage_error("%s requires --name NAME, under which the store saves the progress", first->option);
 }
 
 /* Rejects options that cannot be used with --name. */
@@ -108,16 +111,30 @@ static void check_named(const struct tail *t, bool has_lines) {
     if (t->until_end)
         cmd_usage_error("--until-end cannot be used with --name: --once does the same");
     if (t->heartbeat || t->cursor_file)
-        cmd_usage_error("--heartbeat and --cursor-file cannot be used with --name");
+        cmd_usage_error("--heartbeat and --cursor-file cannot be used with --name, which saves the progress in the "
+                        "store; leave them out");
     if (t->exit_status && !t->o.consume.once)
         cmd_usage_error("-e requires --once");
     if (t->executes && (t->acks_by_stdin || t->pull))
         cmd_usage_error("with --exec the command acknowledges: --ack stdin and --pull cannot be used with it");
     if (t->if_free && (t->o.consume.wait || t->o.consume.group))
         cmd_usage_error("--if-free cannot be used with --wait or --group");
+    if (t->o.limit > 0 && t->o.consume.group)
+        cmd_usage_error("--limit cannot be used with --group; use --once to stop at the end");
     cmd_refuse_both("group", "partition");
     if (t->o.consume.partitions > ESDB_GROUP_PARTS)
         cmd_usage_error("--partition: a subscription has at most %u partitions", ESDB_GROUP_PARTS);
+}
+
+/* Without a name or a beginning, the command gets the last ten events. */
+static void check_default_start(const struct tail *t) {
+    if (cmd_has("once"))
+        cmd_usage_error("--once with a command needs a beginning: --name NAME to continue after the last run, --from "
+                        "start for all events, or -n N for the last N");
+    if (es_is_watched() && !cmd_is_served())
+        cmd_message("running the command for the last %llu events first; use -n 0 for new events only, or --name to "
+                    "save progress",
+                    (unsigned long long)t->last);
 }
 
 static void parse(struct tail *t, struct cmd_args *args) {
@@ -127,14 +144,16 @@ static void parse(struct tail *t, struct cmd_args *args) {
     t->from = cmd_from("from");
     t->has_from = cmd_has("from");
     t->from_last = !t->has_from;
-    t->until_end = cmd_has("until-end");
+    t->o.limit = cmd_number_in("limit", 1, UINT64_MAX, 0);
+    t->o.consume.once = cmd_has("once");
+    t->until_end = cmd_has("until-end") || (cmd_has("once") && !cmd_has("name"));
     if (cmd_has("cursor-file"))
         t->cursor_file = cmd_text("cursor-file");
     for (const struct cmd_given *g = cmd_first("heartbeat"); g; g = cmd_next(g))
         take_heartbeat(t, g);
     take_named_options(t);
     if (has_lines && t->has_from)
-        cmd_usage_error("-n and --from are mutually exclusive");
+        cmd_usage_error("-n and --from both say where to begin; to stop after N events, use --limit N");
     cmd_exec_options(t, args);
     t->o.consume.partition = cmd_selection()->partition;
     t->o.consume.partitions = cmd_selection()->partitions;
@@ -149,10 +168,8 @@ static void parse(struct tail *t, struct cmd_args *args) {
     cmd_refuse_both("since", "from");
     if (t->q.since_us > 0 && !has_lines)
         t->from_last = false;
-    if (t->executes && !t->name && t->from_last && !has_lines && isatty(STDERR_FILENO))
-        cmd_message("running the command for the last %llu events first; use -n 0 for new events only, or --name to "
-                    "save progress",
-                    (unsigned long long)t->last);
+    if (t->executes && !t->name && t->from_last && !has_lines)
+        check_default_start(t);
     if (t->name && t->q.since_us > 0) {
         t->has_from = true;
         t->from = (struct es_from){.epoch_us = t->q.since_us};
@@ -175,14 +192,16 @@ static void tell(void *context, const char *text) {
 }
 
 /* A signal is the normal end of a follower, and a subscription continues at its checkpoint. But whoever asked for all events up to
- * the end must not take a part for the whole. Returns the exit status. */
+ * the end or a limit must not take a part for the whole. Returns the exit status. */
 static int conclude(const struct tail *t, int status) {
-    if (t->until_end && cmd_stopped && cmd_is_served() && status == 0) {
+    bool has_end = t->until_end || (t->o.limit > 0 && !t->name);
+
+    if (has_end && cmd_stopped && cmd_is_served() && status == 0) {
         cmd_message("stopped before the end");
         return cmd_finish(ES_EXIT_UNAVAILABLE);
     }
     status = cmd_finish(status); /* the signal may come while the last output is written */
-    if (t->until_end && cmd_stopped && !cmd_is_served() && (status == 0 || status == ES_EXIT_UNAVAILABLE))
+    if (has_end && cmd_stopped && !cmd_is_served() && (status == 0 || status == ES_EXIT_UNAVAILABLE))
         cmd_end_by_signal(cmd_stopped);
     return status;
 }

@@ -46,9 +46,12 @@ static bool is_second_file(const char *operand) {
 }
 
 void cmd_append_files_check(const struct cmd_args *args) {
-    static const char *const dependent[] = {"follow", "exclude", "dry-run", "finished"};
+    static const char *const dependent[] = {"follow", "exclude", "finished"};
     static const char *const refused[] = {"raw", "cursor", "expect"};
 
+    if (cmd_has("dry-run") && !cmd_has("files"))
+        cmd_usage_error(
+            "--dry-run requires --files; to try other input, append it to a scratch store with --store DIR --create");
     for (size_t i = 0; i < sizeof dependent / sizeof *dependent; i++)
         if (cmd_has(dependent[i]) && !cmd_has("files"))
             cmd_usage_error("--%s requires --files", dependent[i]);

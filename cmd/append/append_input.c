@@ -192,6 +192,11 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     return 0;
 }
 
+/* Returns whether the options lack only the data for an event from arguments. */
+static bool names_one_event(const struct esdb_import_options *o) {
+    return o->form == ESDB_IMPORT_JSON && o->map_count == 0 && o->stream_id.at && o->event_type.at;
+}
+
 static void prepare(struct run *r) {
     struct stat st;
 
@@ -202,6 +207,8 @@ static void prepare(struct run *r) {
     }
     if (isatty(STDIN_FILENO))
         cmd_message("reading events from the terminal; press Ctrl-D to end");
+    if (isatty(STDIN_FILENO) && names_one_event(&r->a->import))
+        es_hint("to append one event from arguments, add -d KEY=VALUE or --no-data");
     cmd_progress_begin(&r->progress, "read");
     if (isatty(STDIN_FILENO))
         r->progress.off = true; /* what is typed appears on the same screen */
@@ -268,15 +275,26 @@ static bool expects_unnamed(const struct esdb_import_options *o) {
     return false;
 }
 
+/* Unlike an empty pipe, this input can never have an event. It is what a job of cron or systemd gets. */
+static bool reads_null_device(void) {
+    struct stat input, null;
+
+    return fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && stat("/dev/null", &null) == 0 &&
+           input.st_rdev == null.st_rdev;
+}
+
 /* Reports that the input contained no events. */
 static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
-    bool is_typed = o->form == ESDB_IMPORT_JSON && o->map_count == 0 && o->stream_id.at && o->event_type.at;
+    bool is_typed = names_one_event(o);
 
     if (expects_unnamed(o)) {
         cmd_message("no events on standard input: --expect needs a STREAM");
         return ES_EXIT_USAGE;
     }
-    if (!o->resume && !is_quiet)
+    if (o->event_type.at && reads_null_device())
+        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "nothing was appended, because standard input is /dev/null; %s",
+                is_typed ? "--no-data appends an event without data" : "redirect the input with <FILE");
+    else if (!o->resume && !is_quiet)
         cmd_message("no events on standard input%s", is_typed ? "; --no-data appends an event without data" : "");
     return 0;
 }

@@ -43,19 +43,54 @@ static void add_pair(struct es_buffer *object, const struct cmd_given *g, bool t
     struct esdb_error err = {0};
     struct esdb_text key, value;
 
-    if (typed && *g->value == '{')
-        cmd_usage_error("%s takes KEY=VALUE; use --data-json for JSON", g->option);
     cmd_check_argument(g, es_parse_pair(g->value, &key, &value, &err), &err);
     check_text(g);
     if (!(typed && is_scalar(value) ? es_object_add_json(object, key, value) : es_object_add_text(object, key, value)))
         cmd_usage_error("%s: '%s' repeats a key", g->option, g->value);
 }
 
+/* Other programs read more into KEY=VALUE than a field with a scalar. */
+static void hint_at_object(const struct cmd_given *g) {
+    int key_len = (int)strcspn(g->value, "=");
+    const char *value = g->value + key_len + 1;
+    struct fmt_json_error err;
+    struct fmt_json_value v;
+
+    if (memchr(g->value, '.', (size_t)key_len) || value[-2] == ':')
+        es_hint("\"%.*s\" is stored as one key; for nested data, give a JSON object, as in -d '{\"a\":{\"b\":1}}'",
+                key_len, g->value);
+    else if (fmt_json_scan(value, strlen(value), &v, &err) == FMT_JSON_OK && strchr("{[", v.kind))
+        es_hint("the value of %.*s is stored as text; for nested data, give a JSON object, as in -d '{\"a\":[1,2]}'",
+                key_len, g->value);
+}
+
+static void add_data(struct es_buffer *data, const struct cmd_given *g) {
+    struct esdb_error err = {0};
+    int rc = es_append_take_object(data, g->value, &err);
+    bool is_pair = strchr(g->value, '=') != NULL;
+
+    if (rc != ESDB_END) {
+        cmd_check_argument(g, rc, &err);
+        return;
+    }
+    if (*g->value == '{') /* a key cannot begin like this, so say what is wrong with the object */
+        check_json(g);
+    if (!is_pair && (*g->value == '@' || strcmp(g->value, "-") == 0))
+        cmd_usage_error("%s reads no file; use --json <FILE instead, or --raw <FILE if it is not JSON", g->option);
+    if (!is_pair && (*g->value == '[' || *g->value == '"'))
+        cmd_usage_error("%s takes KEY=VALUE or a JSON object; use --data-json for other JSON", g->option);
+    add_pair(data, g, true);
+    hint_at_object(g);
+}
+
 bool cmd_event_option(struct cmd_event_options *e, const struct cmd_given *g) {
     int id = g->row->id;
 
-    if (id == 'd' || (id == OPT_TEXT && strchr(g->value, '='))) {
-        add_pair(&e->data, g, id == 'd');
+    if (id == 'd') {
+        add_data(&e->data, g);
+        e->given = "-d";
+    } else if (id == OPT_TEXT && strchr(g->value, '=')) {
+        add_pair(&e->data, g, false);
         e->given = "-d";
     } else if (id == OPT_DATA_JSON) {
         e->data_json = check_json(g);

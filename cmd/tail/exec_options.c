@@ -1,6 +1,5 @@
 /* exec_options.c: options of esdb-tail that pass events to a command. See tail.h. */
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cmd/config/config.h"
 #include "cmd/process/served.h"
@@ -48,7 +47,7 @@ static void pass_store_on(void) {
 static void recommend_variable(char *const *argv) {
     const char *placeholder, *variable;
 
-    if (isatty(STDERR_FILENO) && es_find_placeholder_in_script(argv, &placeholder, &variable))
+    if (es_is_watched() && es_find_placeholder_in_script(argv, &placeholder, &variable))
         cmd_message("whoever appends chooses the value of {%s}; in a script, the environment variable %s is safer",
                     placeholder, variable);
 }
@@ -62,12 +61,18 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     if (first)
         take_settings(&t->o);
     if (!has_exec && !has_loop) {
+        if (first && strcmp(first->row->name, "timeout") == 0)
+            cmd_usage_error("--timeout needs --exec or --exec-loop; to limit the wait for an event, run: timeout "
+                            "SECONDS esdb-tail --limit 1 STREAM");
+        if (first && strcmp(first->row->name, "batch") == 0)
+            cmd_usage_error("--batch needs --exec; to stop after N events, use --limit N");
         if (first)
             cmd_usage_error("%s needs --exec or --exec-loop", first->option);
         return;
     }
     if (args->behind == 0 && !clients)
-        cmd_usage_error("--exec and --exec-loop need a command after --");
+        cmd_usage_error(
+            "--exec and --exec-loop need a command after --, as in --exec -- ./handler, or --exec -- sh -c 'SCRIPT'");
     if (has_loop && cmd_has("batch"))
         cmd_usage_error("--batch requires --exec");
     if (!has_loop && cmd_has("window"))
@@ -76,7 +81,7 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
         t->o.backoff_max_ms = t->o.consume.backoff_ms;
     t->executes = true;
     t->o.parking.origin = cmd_has("park") ? ES_PARKING_GIVEN : ES_PARKING_RECALLED;
-    t->o.is_verbose = isatty(STDERR_FILENO) || cmd_client_variable("WATCHED"); /* the user sees messages at once */
+    t->o.is_verbose = es_is_watched(); /* the user sees messages at once */
     t->o.command.mode = cmd_has("batch") ? ES_COMMAND_BATCH : ES_COMMAND_EVENT;
     if (has_loop)
         t->o.command.mode = ES_COMMAND_LOOP;

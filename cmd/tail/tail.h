@@ -22,6 +22,7 @@ struct tail {
     struct esdb_bookmark saved; /* what the file has, if has_cursor */
     bool is_stuck;              /* the file does not pass damage, a doubt, or an event that cannot be upcast, */
     struct esdb_bookmark stuck; /* and stays here */
+    bool has_used_limit;        /* an event has counted towards --limit, so another run cannot take this one's place */
     bool has_failed_select;
     int status;
 
@@ -69,8 +70,11 @@ int cmd_tail_cursor_write(const char *path, struct esdb_text text);
 void cmd_tail_send_bookmark(esdb *db, esdb_cursor *cursor, uint64_t position, bool can_continue);
 
 /* The same for a subscription, which continues at its checkpoint: the bookmark only lets the next run notice that the store has lost
- * events. Call before an event is delivered. */
+ * events. */
 void cmd_tail_send_history(esdb *db, uint64_t position);
+
+/* Call before a follower delivers an event. It tells the client of a served tool whether, and in which history, it can continue. */
+void cmd_tail_announce_event(struct tail *t, uint64_t position);
 
 /* ---- following ---- */
 
@@ -92,7 +96,7 @@ void cmd_tail_print_event(struct cmd_out *out, const struct esdb_event *e);
 int cmd_tail_named(esdb *db, struct tail *t);
 
 /* As es_follower_run_commands(); for a served tool, its client runs the commands (tail_served.c). */
-int cmd_tail_run_commands(const struct tail *t, struct es_follower *f);
+int cmd_tail_run_commands(struct tail *t, struct es_follower *f);
 
 /* Follows the subscription with --ack stdin or --pull. Returns whether standard input has ended. */
 bool cmd_tail_read_answers(struct tail *t, struct es_follower *f);

@@ -228,3 +228,11 @@ void cmd_tail_send_history(esdb *db, uint64_t position) {
     (void)esdb_bookmark_make(db, end, &b, NULL); /* fails where the log is damaged */
     cmd_served_send(RUN_BOOKMARK, describe(db, &b, text));
 }
+
+void cmd_tail_announce_event(struct tail *t, uint64_t position) {
+    if (t->o.limit == 0 && t->name)
+        cmd_tail_send_history(t->db, position);
+    if (t->o.limit > 0 && !t->has_used_limit && cmd_is_served())
+        cmd_served_send(RUN_LAST_BOOKMARK, fmt_text(""));
+    t->has_used_limit = t->o.limit > 0;
+}

@@ -91,6 +91,9 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
     /* Errors are reported when reading forwards. If the search covered the whole range without finding enough events,
      * start at its beginning, so that all of them are reported. */
     esdb_cursor_explain(cursor, &x);
+    if (x.events == t->last && t->o.limit > 0 && !cmd_has("lines"))
+        es_caution(ES_WARN_DOUBTFUL_ARGUMENT, "--limit counts from the first of the last ten events; add -n N for the "
+                                              "last N, -n 0 for new events, or --from start");
     if (x.events < t->last && (damaged || x.failed > 0))
         t->q.from_position = back.from_position;
     esdb_cursor_close(cursor);
@@ -129,7 +132,8 @@ static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
 }
 
 static void send_bookmark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
-    cmd_tail_send_bookmark(db, cursor, esdb_cursor_position(cursor), t->status == 0 && !t->has_failed_select);
+    cmd_tail_send_bookmark(db, cursor, esdb_cursor_position(cursor),
+                           t->status == 0 && !t->has_failed_select && !t->has_used_limit);
 }
 
 /* Waits while it is far behind and memory pressure is critical. */
@@ -205,13 +209,14 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     wait_for_memory(db, cursor);
     while (!cmd_stopped && !out->failed) {
         while ((rc = print_next(t, cursor, &e, &err)) == 0) {
-            if (cmd_stopped || out->failed)
+            t->has_used_limit = t->o.limit > 0;
+            if (++printed == t->o.limit || cmd_stopped || out->failed)
                 break;
             if ((bytes += e.data.len + e.metadata.len + 200) >= BOOKMARK_BYTES) {
                 send_bookmark(t, db, cursor);
                 bytes = 0;
             }
-            if (++printed % SAVE_EVENTS != 0)
+            if (printed % SAVE_EVENTS != 0)
                 continue;
             if (!keep_cursor(t, db, cursor))
                 return;

@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cmd/output/transform.h"
 #include "cmd/process/notify.h"
@@ -83,7 +82,7 @@ static int print(void *context, const struct esdb_event *e) {
     struct cmd_out *out = cmd_stdout();
     struct tail *t = context;
 
-    cmd_tail_send_history(t->db, e->position);
+    cmd_tail_announce_event(t, e->position);
     cmd_tail_print_event(out, e);
     if (t->o.has_queue_max && ++t->printed >= t->o.queue.max)
         write_printed(t);
@@ -251,7 +250,7 @@ static int set_start(esdb *db, struct tail *t) {
 static void warn_of_slips(esdb *db, const struct tail *t) {
     esdb_subscription *s = NULL;
 
-    if (!isatty(STDERR_FILENO) && !cmd_client_variable("WATCHED"))
+    if (!es_is_watched())
         return;
 
     int rc = t->o.consume.change ? ESDB_ENOTFOUND : esdb_subscription_open(db, fmt_text(t->name), 0, &s, NULL);

@@ -10,7 +10,7 @@
 #define ONCE_MS 100           /* with --once nothing wakes the consumer, but others of its group may finish */
 
 struct serving {
-    const struct tail *t;
+    struct tail *t;
     struct es_follower *f;
     struct es_buffer record;
     enum cmd_call_state state;
@@ -49,7 +49,7 @@ static void send_state(struct serving *s, bool is_answer) {
         s->bookmarked = now.position;
         cmd_tail_send_bookmark(s->t->db, now.cursor, now.position,
                                now.failure != ESDB_EINCOMPLETE && now.passed_code == 0 && now.unselected == 0 &&
-                                   now.parked == 0);
+                                   now.parked == 0 && !s->t->has_used_limit);
     }
     sv_record_add_number(&s->record, is_answer);
     sv_record_add_number(&s->record, must_stop(s) ? CALLS_STOP : s->state);
@@ -67,8 +67,7 @@ static void send_event(struct serving *s, const struct es_taken_event *taken) {
                                       e->data_content_type, e->metadata_content_type};
     const uint64_t numbers[] = {taken->attempts, taken->batch, taken->fork, e->position, e->version, e->epoch_us};
 
-    if (s->t->name)
-        cmd_tail_send_history(s->t->db, e->position);
+    cmd_tail_announce_event(s->t, e->position);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         sv_record_add_number(&s->record, numbers[i]);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
@@ -137,7 +136,7 @@ static void wait_for_call(struct serving *s) {
         send_state(s, false);
 }
 
-int cmd_tail_run_commands(const struct tail *t, struct es_follower *f) {
+int cmd_tail_run_commands(struct tail *t, struct es_follower *f) {
     struct serving s = {.t = t, .f = f, .news_fd = -1, .bookmarked = UINT64_MAX};
     struct sv_packet call;
 

@@ -371,6 +371,37 @@ int fmt_json_scan(const char *buf, size_t len, struct fmt_json_value *out, struc
     return FMT_JSON_ERROR;
 }
 
+int fmt_json_scan_first(const char *buf, size_t len, bool final, size_t *consumed, struct fmt_envelope *out,
+                        struct fmt_json_error *err) {
+    struct scanner s = {.end = len > 0 ? buf + len : buf}; /* `buf` may be NULL */
+    const char *start = len > 0 ? skip_space(&s, buf) : buf;
+    struct fmt_json_value value;
+
+    if (start == s.end) {
+        *consumed = len;
+        return FMT_JSON_EMPTY;
+    }
+    if (scan_described(&s, start, &value) != NULL) {
+        const char *after = value.at + value.len;
+        bool is_closed = value.kind == '{' || value.kind == '[' || value.kind == '"';
+
+        if (is_closed || (after == s.end ? final : *after != '\0' && strchr(" \t\r\n,]", *after))) {
+            out->whole = (struct fmt_span){value.at, value.len};
+            *consumed = (size_t)(after - buf);
+            return FMT_JSON_OK;
+        }
+        if (after < s.end)
+            fail(&s, after, "text after the value");
+    }
+    if (s.what == NULL && !final) {
+        *consumed = (size_t)(start - buf);
+        return FMT_JSON_MORE;
+    }
+    err->offset = (size_t)(s.stop - buf);
+    err->what = s.what == NULL ? "unexpected end of input" : s.what;
+    return FMT_JSON_ERROR;
+}
+
 /* One row per key; the messages are complete because error texts are static. */
 static const struct {
     const char *name;

@@ -91,6 +91,11 @@ int fmt_envelope_scan(const char *buf, size_t len, bool final, size_t *consumed,
  * and sets *out (without that white space), or returns FMT_JSON_ERROR and sets *err. */
 int fmt_json_scan(const char *buf, size_t len, struct fmt_json_value *out, struct fmt_json_error *err);
 
+/* Like fmt_envelope_scan(), for the first value of any type. Only out->whole is set. A number, true, false or null must be
+ * followed by white space, ',', ']' or the end of the input, so that 2025-11-23 is not taken for three numbers. */
+int fmt_json_scan_first(const char *buf, size_t len, bool final, size_t *consumed, struct fmt_envelope *out,
+                        struct fmt_json_error *err);
+
 /* Copies a value without the white space between its tokens. `out` has room for v->len bytes and must not overlap the
  * value. Returns the length written. */
 size_t fmt_json_strip(const struct fmt_json_value *v, char *out);

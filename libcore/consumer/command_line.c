@@ -8,9 +8,12 @@
 #include <unistd.h>
 
 #include "format/text/json_path.h"
+#include "libcore/base/field_names.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/consumer/command_worker.h"
 #include "libcore/consumer/follower.h"
 #include "libcore/consumer/script_arguments.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
@@ -63,10 +66,55 @@ static void warn_of_correlation(struct es_commands *s, const struct esdb_event *
     s->has_replaced_correlation = true;
 }
 
+/* Returns the name of the placeholder for a field's full or short name, or NULL. */
+static const char *placeholder_for(struct esdb_text name) {
+    for (int i = POSITION; i <= EPOCH_US; i++)
+        if (fmt_text_is(name, fields[i].placeholder))
+            return fields[i].placeholder;
+    return es_field_for_short_name(name);
+}
+
+/* Braces around a path stay text, because programs such as kubectl have their own use for them. But if the event has that
+ * field, its value was probably meant. Returns whether it has warned. */
+static bool warn_of_path(const struct es_commands *s, const char *brace, const struct esdb_event *e) {
+    const struct esdb_consume_options *o = s->t->c.o;
+    const char *start = brace + 1 + (brace[1] == '.');
+    struct esdb_text name = {start, strcspn(start, "{}")};
+    int len = (int)(start + name.len + 1 - brace);
+    struct es_value value;
+    struct es_path path;
+    char text[200];
+
+    if (start[name.len] != '}' || name.len + 2 > sizeof text || !memchr(brace, '.', (size_t)len))
+        return false;
+    if (placeholder_for(name)) {
+        es_warn_to(o->tell, o->tell_context, ES_WARN_DOUBTFUL_ARGUMENT,
+                   "%.*s is passed on as text; the placeholder is {%s}; write {{ for a literal {", len, brace,
+                   placeholder_for(name));
+        return true;
+    }
+    snprintf(text, sizeof text, ".%.*s", (int)name.len, name.at);
+    if (es_path_parse(fmt_text(text), &path, NULL) != 0 || !es_path_find(&path, e, &value))
+        return false;
+    es_warn_to(o->tell, o->tell_context, ES_WARN_DOUBTFUL_ARGUMENT,
+               "%.*s is passed on as text; with --jq %s -R, the command gets that value on standard input; write {{ "
+               "for a literal {",
+               len, brace, ES_SHELL_WORD(text));
+    return true;
+}
+
+/* The templates of esdb-append --map have such braces, and mean the fields of this very event. */
+static void warn_of_paths(struct es_commands *s, const struct esdb_event *e) {
+    for (char *const *arg = s->o->argv; *arg && !strstr(*arg, "--map"); arg++)
+        for (const char *at = *arg; !s->has_warned_of_path && (at = strchr(at, '{')); at += at[1] == '{' ? 2 : 1)
+            s->has_warned_of_path = warn_of_path(s, at, e);
+}
+
 int es_command_note(struct es_commands *s, struct es_worker *w, const struct esdb_event *e) {
     struct esdb_text id = {NULL, 0};
     size_t len = 0;
 
+    warn_of_paths(s, e);
     if (fmt_json_find(e->metadata, "correlation_id", &id) && id.len <= ES_CORRELATION_MAX) {
         if (*id.at == '"')
             len = fmt_json_decode(id, w->correlation, ES_CORRELATION_MAX);
@@ -172,6 +220,13 @@ static int check_argument(struct es_commands *s, size_t index) {
             continue;
         }
         field = placeholder(at, &len, &unknown);
+
+        const char *meant = unknown ? placeholder_for((struct esdb_text){at + 1, len - 2}) : NULL;
+
+        if (meant) {
+            es_command_say(s, "%s: unknown placeholder %.*s; use {%s}", text, (int)len, at, meant);
+            return ES_EXIT_USAGE;
+        }
         if (unknown) {
             es_command_say(
                 s, "%s: unknown placeholder %.*s; write {{ for a literal {; the event itself is on standard input",

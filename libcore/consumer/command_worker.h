@@ -71,6 +71,7 @@ struct es_commands {
     const struct es_event_source *source; /* NULL: the consumer */
     int status, rc;                       /* why it stops */
     bool stopping;
+    bool has_warned_of_path;       /* in braces, which is no placeholder */
     bool has_replaced_correlation; /* and has warned of it */
     bool has_hinted;               /* that a loop may not flush its answers */
     uint64_t stop_ms;              /* when children are told to end */

@@ -394,7 +394,7 @@ static void wait_for_answers(struct es_commands *s, int timeout_ms) {
         es_children_poll(s, 0, -1);
         return;
     }
-    if (!more || t->c.o->once || timeout_ms <= BRIEF_MS) {
+    if (!more || !es_consumer_follows(&t->c) || timeout_ms <= BRIEF_MS) {
         es_children_poll(s, until, -1);
         return;
     }

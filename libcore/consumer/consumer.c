@@ -154,6 +154,8 @@ static void check_memory(struct es_consumer *c) {
 }
 
 int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
+    if (es_consumer_is_at_limit(c))
+        return ESDB_END;
     if (c->postponed || c->memory_ms == 0)
         check_memory(c);
     if (c->postponed) {
@@ -198,7 +200,7 @@ bool es_consumer_again(struct es_consumer *c) {
 }
 
 int es_consumer_finished(struct es_consumer *c) {
-    return c->o->once && c->group ? es_group_finished(c) : c->o->once;
+    return c->o->once && c->group ? es_group_finished(c) : !es_consumer_follows(c);
 }
 
 /* ---- the checkpoint ---- */

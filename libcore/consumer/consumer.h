@@ -30,6 +30,7 @@ struct es_consumer {
     struct es_parking parking;
     struct es_consumer_hooks hooks;
     struct es_claim given_up; /* on another node; not for a group, whose members share a lease */
+    uint64_t limit;           /* it ends after this many events; 0: none. Not for a group */
 
     struct esdb_error err;
     enum es_refusal refusal;
@@ -47,6 +48,7 @@ struct es_consumer {
     uint64_t written;                     /* with a queue: everything before this position was written out */
     uint64_t recorded_ms;                 /* when the last checkpoint was written */
     uint64_t since_ms;                    /* when the first unsaved event was settled; valid if unsaved > 0 */
+    uint64_t taken;                       /* events for delivery, each counted once however many attempts it needs */
     uint64_t settled;                     /* total number */
     uint64_t parked;                      /* by this process, except `unselected` */
     uint64_t unselected;                  /* events on which the selector has failed */
@@ -82,6 +84,16 @@ static inline struct esdb_text es_consumer_name(const struct es_consumer *c) {
 
 static inline bool es_consumer_stopped(const struct es_consumer *c) {
     return c->o->stop && *c->o->stop;
+}
+
+/* At its limit, a consumer reads no further event, so its checkpoint stays before the next one. */
+static inline bool es_consumer_is_at_limit(const struct es_consumer *c) {
+    return c->limit > 0 && c->taken >= c->limit;
+}
+
+/* Returns whether it waits for new events after ESDB_END. */
+static inline bool es_consumer_follows(const struct es_consumer *c) {
+    return !c->o->once && !es_consumer_is_at_limit(c);
 }
 
 static inline void es_consumer_show_alive(const struct es_consumer *c, int *timeout_ms) {

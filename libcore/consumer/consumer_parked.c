@@ -215,6 +215,7 @@ static int give_one(struct es_consumer *c, struct es_rereader *reader, struct es
         return rc;
     if (!given)
         return ESDB_PAUSED;
+    c->taken++;
     if (!(retries = realloc(c->retries, (c->retry_count + 1) * sizeof *retries)))
         return -ENOMEM;
     c->retries = retries;
@@ -232,7 +233,7 @@ int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, 
 
     if (rc != 0)
         return rc;
-    for (size_t i = 0; i < count && rc == 0; i++) {
+    for (size_t i = 0; i < count && rc == 0 && !es_consumer_is_at_limit(c); i++) {
         struct esdb_parked p;
         char *texts;
 

@@ -40,6 +40,7 @@ static int print(struct es_consumer *c, const struct es_printer *p, const struct
 
     if (rc == 0 && es_consumer_stop_if_in_doubt(c, e->position) != 0)
         return ESDB_EINCOMPLETE;
+    c->taken++;
     es_consumer_counts(c, e->stream_id)->delivered++;
     es_consumer_settle(c, e->stream_id, e->position);
     if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))

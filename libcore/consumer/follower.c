@@ -38,6 +38,7 @@ static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_opti
                                         .parking = o->parking,
                                         .hooks = o->hooks,
                                         .given_up = o->given_up,
+                                        .limit = o->limit,
                                         .cursor = o->cursor},
                                   .max = o->queue.max,
                                   .backoff_max_ms = o->backoff_max_ms,
@@ -216,7 +217,7 @@ int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeou
         return -1;
     if (!f->t.at_end)
         *timeout_ms = 0;
-    if (!f->t.at_end || f->o->consume.once)
+    if (!f->t.at_end || !es_consumer_follows(&f->t.c))
         return -1;
 
     int fd = es_pull_watch(&f->t);

@@ -18,6 +18,7 @@ struct es_follower_options {
     esdb_cursor *cursor; /* borrowed; to be read instead of a subscription, without saving progress */
     struct es_consumer_hooks hooks;
     struct es_claim given_up; /* as in struct es_consumer */
+    uint64_t limit;           /* likewise */
     struct es_command_options command;
     struct es_queue_options queue; /* its `max` also limits the events without an answer; */
     bool has_queue_max;            /* for commands only if this is set */
@@ -60,7 +61,7 @@ int es_follower_save_last(struct es_follower *f, struct esdb_error *err);
  * function, and try the event again when it is next called. */
 int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason);
 
-/* ---- until it is stopped, fails or, with `once`, is finished ---- */
+/* ---- until it is stopped, fails or, with `once` or a limit, is finished ---- */
 
 void es_follower_print(struct es_follower *f, const struct es_printer *p);
 

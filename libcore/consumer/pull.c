@@ -408,8 +408,10 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
         return pass_unselected(t, e);
     if (rc == 0 && set_aside(t, client, e))
         return ESDB_PAUSED;
-    if (rc == 0)
+    if (rc == 0) {
         *fresh = es_in_flight_add(&t->flight, e, false);
+        t->c.taken++;
+    }
     if (rc == ESDB_EINVALID && es_pull_is_full(t)) {
         t->c.err = (struct esdb_error){0};
         return ESDB_END;
@@ -544,7 +546,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
         return ESDB_END;
     if (now != t->maintained_ms || t->c.unsaved >= t->c.o->save_events)
         rc = es_pull_maintain(t, &timeout_ms);
-    if (rc == 0 && t->at_end && !t->c.o->once && (rc = look_for_more(t, 0)) == ESDB_END)
+    if (rc == 0 && t->at_end && es_consumer_follows(&t->c) && (rc = look_for_more(t, 0)) == ESDB_END)
         rc = 0;
     t->must_answer = es_in_flight_holds_suspect(&t->flight, client);
     if (rc == 0 && (t->must_answer || t->has_stopped))
@@ -578,7 +580,9 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
 }
 
 int es_pull_finished(struct esdb_consumer *t) {
-    return t->at_end && !t->look && es_pull_unsettled(t) == 0 ? es_consumer_finished(&t->c) : 0;
+    bool has_taken_all = (t->at_end && !t->look) || es_consumer_is_at_limit(&t->c);
+
+    return has_taken_all && es_pull_unsettled(t) == 0 ? es_consumer_finished(&t->c) : 0;
 }
 
 int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
@@ -591,7 +595,7 @@ int es_pull_wait(struct esdb_consumer *t, int timeout_ms) {
         return rc;
     if ((rc = es_pull_finished(t)) != 0)
         return rc < 0 ? rc : ESDB_END;
-    if (es_pull_is_full(t) || (t->must_answer && !t->at_end) || (t->at_end && c->o->once)) {
+    if (es_pull_is_full(t) || (t->must_answer && !t->at_end) || (t->at_end && !es_consumer_follows(c))) {
         es_consumer_nap(timeout_ms);
         return 0;
     }

@@ -6,12 +6,13 @@
 #define ESDB_IMPORTS_H
 
 enum esdb_import_form {
-    ESDB_IMPORT_JSON = 0,  /* an object per event, including CloudEvents, with or without white space in between */
-    ESDB_IMPORT_LINES = 1, /* each line is the data of an event */
-    ESDB_IMPORT_RAW = 2,   /* the whole input is the data of one event */
-    ESDB_IMPORT_EVENT = 3, /* as ESDB_IMPORT_JSON, for generated input: errors do not name line and byte */
-    ESDB_IMPORT_CSV = 4,   /* a header, then rows: the data of an event has a member for each column */
-    ESDB_IMPORT_TSV = 5,   /* the same, separated by tabs */
+    ESDB_IMPORT_JSON = 0,   /* an object per event, including CloudEvents, with or without white space in between */
+    ESDB_IMPORT_LINES = 1,  /* each line is the data of an event */
+    ESDB_IMPORT_RAW = 2,    /* the whole input is the data of one event */
+    ESDB_IMPORT_EVENT = 3,  /* as ESDB_IMPORT_JSON, for generated input: errors do not name line and byte */
+    ESDB_IMPORT_CSV = 4,    /* a header, then rows: the data of an event has a member for each column */
+    ESDB_IMPORT_TSV = 5,    /* the same, separated by tabs */
+    ESDB_IMPORT_VALUES = 6, /* each JSON value, or each element of one array, is the data of an event; since 1.1 */
 };
 
 struct esdb_import_expectation {

@@ -113,13 +113,16 @@ static void warn_line(struct es_framer *f, const struct esdb_new_event *e) {
                        (unsigned long long)line_of_event(f));
 }
 
+static bool looks_like_event(struct esdb_text json) {
+    return fmt_json_get(json, "event_type").at && fmt_json_get(json, "data").at;
+}
+
 /* Returns whether maps that only name the file have made the first object data, although it is an event already. */
 static bool is_nested_by_maps(const struct es_framer *f) {
     const struct es_ingest *g = &f->ingest;
 
     return g->file && f->found == 1 && f->o->form == ESDB_IMPORT_JSON && g->is_mapped &&
-           es_mapping_needs_only_file(f->o) && fmt_json_get(g->mapped, "event_type").at &&
-           fmt_json_get(g->mapped, "data").at;
+           es_mapping_needs_only_file(f->o) && looks_like_event(g->mapped);
 }
 
 /* Warns, once, that an event is appended although an option cannot do its work on it. */
@@ -128,6 +131,8 @@ static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_
         es_import_warn(f->o, ES_WARN_INPUT_FORMAT,
                        "with --map, each object is stored whole as data, although these look like events; "
                        "add --map event_type=.event_type --map data=.data");
+    if (f->found == 1 && f->o->form == ESDB_IMPORT_VALUES && f->o->map_count == 0 && looks_like_event(f->ingest.mapped))
+        es_hint("--json stores each object whole as data; to append these as the events that they are, leave it out");
     if (f->o->idempotent && e->event_id.len == 0 && !f->has_lacked_id) {
         f->has_lacked_id = true;
         es_import_warn(f->o, ES_WARN_IDEMPOTENCY,

@@ -309,20 +309,23 @@ int esdb_import_expect_seen(struct esdb_import *i, struct esdb_text seen, struct
 
 static const char *wrong_options(const struct esdb_import_options *o) {
     bool is_raw = o->form == ESDB_IMPORT_RAW, is_text = is_raw || o->form == ESDB_IMPORT_LINES;
-    bool is_rows = o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV, is_own = is_rows || o->map_count > 0;
+    bool is_rows = o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV, is_own = es_maps_its_input(o);
 
     if (is_own && !o->stream_id.at && !es_mapping_gives(o, FMT_KEY_STREAM_ID))
         return "missing stream; name a STREAM, or map one, as in --map stream_id=.user";
     if (o->stream_id.at && es_mapping_gives(o, FMT_KEY_STREAM_ID))
         return "--map stream_id=... cannot be used with a STREAM";
     if (is_own && !o->event_type.at && !es_mapping_gives(o, FMT_KEY_EVENT_TYPE))
-        return "missing event type; use -t TYPE, or map one, as in --map event_type=.kind";
+        return o->form == ESDB_IMPORT_VALUES
+                   ? "--json needs -t TYPE or --map type=.PATH; for events that have event_type and data, leave out "
+                     "--json"
+                   : "missing event type; use -t TYPE, or map one, as in --map event_type=.kind";
     if (is_own && (o->ignore_unknown || o->preserve))
         return "--ignore-unknown and --preserve apply only to esdb's own format; use --map epoch_us=.PATH to keep "
                "times";
     bool names_file = o->form == ESDB_IMPORT_LINES && es_mapping_needs_only_file(o);
 
-    if (o->map_count > 0 && !is_rows && o->form != ESDB_IMPORT_JSON && !names_file)
+    if (o->map_count > 0 && !is_rows && !es_reads_json(o) && !names_file)
         return "--map requires JSON input, --csv or --tsv; with --lines and --files, it can take {file.path}, "
                "{file.name} and {file.folder}";
     if (o->text_column_count > 0 && !is_rows)

@@ -13,14 +13,10 @@ void es_import_set_dialect(esdb_import *i, const struct es_dialect *dialect) {
     es_ingest_set_dialect(&es_import_framer(i)->ingest, dialect);
 }
 
-static bool maps_its_input(const struct esdb_import_options *o) {
-    return o->map_count > 0 || o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
-}
-
 int es_import_check_fitting(const struct esdb_import_options *o, const struct es_dialect *dialect,
                             struct esdb_error *err) {
     bool is_text = o->form == ESDB_IMPORT_LINES || o->form == ESDB_IMPORT_RAW;
-    bool has_ids = maps_its_input(o) ? es_mapping_gives(o, FMT_KEY_EVENT_ID) : !is_text;
+    bool has_ids = es_maps_its_input(o) ? es_mapping_gives(o, FMT_KEY_EVENT_ID) : !is_text;
 
     if (dialect->may_overlap && !has_ids)
         return es_fail(err, ESDB_EUSAGE, "--skip-known needs events with ids, as from --map event_id=.id");
@@ -39,7 +35,7 @@ int es_import_check_fitting(const struct esdb_import_options *o, const struct es
 }
 
 static const char *why_not_sorted(const struct esdb_import_options *o, bool has_path) {
-    bool is_mapped = maps_its_input(o);
+    bool is_mapped = es_maps_its_input(o);
 
     if (!is_mapped && o->form != ESDB_IMPORT_JSON)
         return "--sort needs events with times: JSON on standard input, --csv or --tsv";

@@ -10,8 +10,10 @@
 #include "format/limits.h"
 #include "format/text/base64.h"
 #include "format/text/container.h"
+#include "format/text/encoding.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/base/field_names.h"
 #include "libcore/base/number.h"
 #include "libcore/import/cloudevent_input.h"
 #include "libcore/import/ingest_inside.h"
@@ -37,9 +39,7 @@ enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, 
 /* ---- opening and closing ---- */
 
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err) {
-    bool is_rows = o->form == ESDB_IMPORT_CSV || o->form == ESDB_IMPORT_TSV;
-
-    *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = o->map_count > 0 || is_rows};
+    *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = es_maps_its_input(o)};
     int rc = es_members_init(&g->members, o->metadata, err);
 
     g->in.may_have_mark = o->form != ESDB_IMPORT_RAW;
@@ -199,7 +199,9 @@ static const char *take_names(struct es_ingest *g, struct esdb_new_event *e, enu
     if (!e->stream_id.at)
         return "is missing, and no STREAM was given";
     if (g->o->stream_id.at && !fmt_text_equal(e->stream_id, g->o->stream_id))
-        return "is not the STREAM that was given";
+        return k[FMT_KEY_POSITION].at ? "is not the STREAM that was given; to copy events to another stream, read them "
+                                        "with esdb-read --fields event_type,data,metadata"
+                                      : "is not the STREAM that was given";
     *key = FMT_KEY_EVENT_TYPE;
     e->event_type = g->o->event_type;
     if (k[*key].at && (wrong = take_text(g, &k[*key], &e->event_type)))
@@ -333,18 +335,19 @@ struct esdb_text es_ingest_object(struct es_ingest *g, const struct esdb_new_eve
     return g->is_mapped ? g->mapped : strip_whole(g);
 }
 
-#define AS_LINES "--lines --content-type application/json"
+static enum es_ingest_result refuse_unknown_key(struct es_ingest *g) {
+    const struct fmt_envelope *v = &g->envelope;
+    const char *field = es_field_for_short_name((struct esdb_text){v->unknown, v->unknown_len});
+    int len = (int)(v->unknown_len < 100 ? v->unknown_len : 100);
+    const char *options = g->o->event_type.at ? "--json" : "--json -t TYPE";
 
-/* --lines needs one object on each line. Files cannot be piped through jq for that, but any --map takes whole objects as data. */
-static const char *way_to_import_objects(const struct es_ingest *g) {
-    const bool is_array = g->array != ES_ARRAY_NONE;
-
-    if (!is_array && !memchr(g->envelope.whole.at, '\n', g->envelope.whole.len))
-        return "import arbitrary JSON with --map or with " AS_LINES;
-    if (g->file)
-        return "import arbitrary JSON with a --map, such as --map metadata.file={file.name}";
-    return is_array ? "pipe an array of arbitrary objects through jq -c '.[]' and add " AS_LINES
-                    : "pipe arbitrary JSON through jq -c . and add " AS_LINES;
+    if (field)
+        return es_ingest_bad(g, v->unknown - 1,
+                             "unknown key \"%.*s\": an event calls it \"%s\"; or store each object as data with %s",
+                             len, v->unknown, field, options);
+    return es_ingest_bad(g, v->unknown - 1,
+                         "unknown key \"%.*s\": put it inside \"data\", or store each object as data with %s", len,
+                         v->unknown, options);
 }
 
 static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_event *e) {
@@ -364,15 +367,26 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
     if (v->unknown && !g->is_cloudevent && g->expects_cloudevents)
         return es_ingest_bad(g, v->whole.at, "CloudEvent: specversion is missing");
     if (v->unknown && !g->is_cloudevent && !g->o->ignore_unknown)
-        return es_ingest_bad(g, v->unknown - 1, "unknown key \"%.*s\": put it inside \"data\", or %s",
-                             (int)(v->unknown_len < 100 ? v->unknown_len : 100), v->unknown, way_to_import_objects(g));
+        return refuse_unknown_key(g);
     if (!g->is_cloudevent && /* twice: base 64 may be unescaped, then decoded */
         !es_ingest_make_room(g, 2 * v->whole.len + g->members.size))
         return ES_INGEST_FAILED;
     return take_keys(g, e);
 }
 
-/* ---- the next JSON object ---- */
+/* ---- the next JSON value ---- */
+
+/* An array is data only as an element. Elsewhere in a sequence it could mean one event or many, so the scanner of events
+ * refuses it. */
+static int scan(struct es_ingest *g, const char *at, size_t len, size_t *consumed, struct fmt_json_error *err) {
+    if (g->o->form == ESDB_IMPORT_VALUES) {
+        size_t first = fmt_space(at, len);
+
+        if (g->array != ES_ARRAY_NONE || first == len || at[first] != '[')
+            return fmt_json_scan_first(at, len, g->in.eof, consumed, &g->envelope, err);
+    }
+    return fmt_envelope_scan(at, len, g->in.eof, consumed, &g->envelope, err);
+}
 
 static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_event *e, bool paused) {
     struct es_input *in = &g->in;
@@ -383,9 +397,9 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
     /* A long event that arrives in pieces is scanned again only after the input has doubled, or when it pauses; and
      * never before a brace arrives that could end it. */
     if (g->scanned > 0 && !in->eof &&
-        ((len < 2 * g->scanned && !paused) || !memchr(at + g->scanned, '}', len - g->scanned)))
+        ((len < 2 * g->scanned && !paused) || (*at == '{' && !memchr(at + g->scanned, '}', len - g->scanned))))
         return len > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, at, "event larger than 16 MiB") : ES_INGEST_MORE;
-    switch (fmt_envelope_scan(at, len, in->eof, &consumed, &g->envelope, &err)) {
+    switch (scan(g, at, len, &consumed, &err)) {
     case FMT_JSON_OK:
         g->scanned = 0;
         in->begin += consumed;
@@ -439,8 +453,7 @@ static bool refuse_container(struct es_ingest *g) {
 /* Consumes the NUL bytes that a crash has left in a log, before the lines that were written afterwards. */
 static void skip_hole(struct es_ingest *g) {
     struct es_input *in = &g->in;
-    size_t begin = in->begin + (g->o->form == ESDB_IMPORT_JSON && in->begin < in->end && in->at[in->begin] == '\n'),
-           end = begin;
+    size_t begin = in->begin + (es_reads_json(g->o) && in->begin < in->end && in->at[in->begin] == '\n'), end = begin;
 
     while (end < in->end && in->at[end] == '\0')
         end++;
@@ -471,6 +484,7 @@ enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event 
         skip_hole(g);
     switch (g->o->form) {
     case ESDB_IMPORT_JSON:
+    case ESDB_IMPORT_VALUES:
     case ESDB_IMPORT_EVENT:
         answer = g->array == ES_ARRAY_NONE ? ES_INGEST_EVENT : es_ingest_before_element(g);
         if (answer == ES_INGEST_EVENT)

@@ -63,10 +63,12 @@ enum es_ingest_result es_ingest_before_element(struct es_ingest *g) {
     if (in->begin == in->end)
         return g->array == ES_ARRAY_CLOSED ? ES_INGEST_END : refuse(g, "invalid JSON: the array does not end");
     if (g->array == ES_ARRAY_CLOSED)
-        return refuse(g, "invalid JSON: the input goes on after its array");
+        return refuse(g, g->o->form == ESDB_IMPORT_VALUES
+                             ? "the input goes on after its array; pipe several arrays through jq -c '.[]'"
+                             : "invalid JSON: the input goes on after its array");
     if (g->array == ES_ARRAY_AFTER)
         return refuse(g, "invalid JSON: expected ',' or ']' after an event");
-    if (in->at[in->begin] != '{')
+    if (in->at[in->begin] != '{' && g->o->form != ESDB_IMPORT_VALUES)
         return refuse(g, g->array == ES_ARRAY_OPENED
                              ? "invalid JSON: expected an array of objects; for other input, use --lines or --csv"
                              : "invalid JSON: expected an array of objects");

@@ -47,16 +47,17 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
         return es_ingest_bad_encoding(g, in->at + begin, encoding);
     if (len > 0 && len < FMT_BOM_LEN && !in->eof && memcmp(in->at + begin, FMT_BOM, len) == 0)
         return ES_INGEST_MORE;
-    if (len > 0 && in->at[begin] == '[' && g->file && es_input_place(in, begin).line == 1)
+    bool is_array = len > 0 && in->at[begin] == '[' && g->array == ES_ARRAY_NONE;
+
+    if (is_array && g->file && es_input_place(in, begin).line == 1)
         return es_ingest_bad_syntax(
             g, at, "expected a sequence of events, found an array; a file that is one array needs --finished");
-    if (len > 0 && in->at[begin] == '[')
+    if (is_array)
         return es_ingest_bad_syntax(g, at, "expected a sequence of events, found an array; jq -c '.[]' converts it");
-    bool is_other =
-        len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && g->o->form == ESDB_IMPORT_JSON;
+    bool is_other = len > 0 && in->at[begin] != '{' && es_input_place(in, begin).line == 1 && es_reads_json(g->o);
     const char *remedy = is_other ? "; for other input, use --lines or --csv" : "";
 
-    if (!is_other && is_invalid_utf8(in, at) && g->o->form == ESDB_IMPORT_JSON)
+    if (!is_other && is_invalid_utf8(in, at) && es_reads_json(g->o))
         remedy = remedy_for_bytes(g);
     es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;

@@ -3,6 +3,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/base/field_names.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/import/event_time.h"
 
@@ -18,9 +19,17 @@ static bool is_metadata(const struct esdb_import_map *map) {
     return map->key.len > METADATA_LEN && memcmp(map->key.at, METADATA, METADATA_LEN) == 0;
 }
 
+static struct esdb_text full_key(const struct esdb_import_map *map) {
+    const char *field = es_field_for_short_name(map->key);
+
+    return field ? fmt_text(field) : map->key;
+}
+
 static enum fmt_envelope_key target_of(const struct esdb_import_map *map) {
+    struct esdb_text key = full_key(map);
+
     for (size_t i = 0; i < TARGETS; i++)
-        if (fmt_text_is(map->key, fmt_envelope_key_name(targets[i])))
+        if (fmt_text_is(key, fmt_envelope_key_name(targets[i])))
             return targets[i];
     return is_metadata(map) ? FMT_KEY_METADATA : FMT_ENVELOPE_KEYS;
 }
@@ -187,12 +196,15 @@ int es_mapping_check(const struct esdb_import_options *o, struct esdb_error *err
                                (int)map->from.len, map->from.at);
             ok = kind != PATH || (piece.len > 0 && path_is_valid(piece));
         }
+        if (target_of(map) == FMT_KEY_DATA && fmt_text_is(map->from, "."))
+            return es_fail(err, ESDB_EUSAGE,
+                           "--map: to store each JSON value whole, use --json instead of --map data=.");
         if (!ok)
             return es_fail(err, ESDB_EUSAGE,
                            "--map: '%.*s' must be a path like .kind or .\"a name\", or a template like host-{.host}",
                            (int)map->from.len, map->from.at);
         for (size_t k = 0; k < i; k++)
-            if (fmt_text_equal(o->maps[k].key, map->key))
+            if (fmt_text_equal(full_key(&o->maps[k]), full_key(map)))
                 return es_fail(err, ESDB_EUSAGE, "--map: %.*s is given twice", (int)map->key.len, map->key.at);
     }
     return 0;
@@ -349,7 +361,7 @@ static bool is_required(const struct esdb_import_options *o, const struct esdb_i
     enum fmt_envelope_key key = target_of(map);
 
     if (key == FMT_KEY_DATA) /* a mistyped path would drop all data; that of a column was checked with the header */
-        return o->form == ESDB_IMPORT_JSON && !leads_to_null(object, map->from);
+        return es_reads_json(o) && !leads_to_null(object, map->from);
     if (key == FMT_KEY_EVENT_ID) /* with a random id, each repeat would write the event again */
         return o->idempotent;
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);

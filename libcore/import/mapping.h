@@ -43,4 +43,15 @@ size_t es_mapping_room(const struct esdb_import_options *o, const struct es_file
 bool es_mapping_take(const struct esdb_import_options *o, const struct es_file_names *file, struct esdb_text object,
                      char *room, struct es_converted *out);
 
+/* Returns whether the input is a sequence or an array of JSON values. */
+static inline bool es_reads_json(const struct esdb_import_options *o) {
+    return o->form == ESDB_IMPORT_JSON || o->form == ESDB_IMPORT_VALUES;
+}
+
+/* Returns whether each value or row of the input becomes the data of an event, less what the maps move. */
+static inline bool es_maps_its_input(const struct esdb_import_options *o) {
+    return o->map_count > 0 || o->form == ESDB_IMPORT_VALUES || o->form == ESDB_IMPORT_CSV ||
+           o->form == ESDB_IMPORT_TSV;
+}
+
 #endif

@@ -2,108 +2,138 @@
 #include "libcore/options/append_options.h"
 
 #include "format/text/compare.h"
+#include "format/text/json.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/number.h"
 #include "libcore/options/value.h"
 
 const struct es_option es_append_event_options[] = {
-    {'d', "data", "KEY=VALUE", "set a field of the data; VALUE is a number, true, false, null or text", 'd',
-     .flags = ES_NEWER},
+    {'d', "data", "KEY=VALUE", "set a field of the data to a number, true, false, null or text; or give a JSON object",
+     'd', .flags = ES_NEWER, .other_names = "--payload --body --field --value --message --set --form -F"},
     {0, "text", "KEY=VALUE", "the same, always as text; with --csv and --tsv, KEY alone names a text column", OPT_TEXT,
      .flags = ES_REST | ES_REPEATS | ES_NEWER, .rest_help = "a column that stays text where it looks like a number",
-     .rest_argument = "COLUMN"},
-    {0, "data-json", "JSON", "set the data to this JSON", OPT_DATA_JSON, .flags = ES_ONCE | ES_NEWER},
-    {0, "no-data", NULL, "append an event without data", OPT_NO_DATA, .flags = ES_NEWER},
-    {0, "event-id", "ID", "set the event id; default: a new UUIDv7", OPT_EVENT_ID, .flags = ES_ONCE | ES_NEWER},
+     .rest_argument = "COLUMN", .other_names = "--string --raw-field --form-string"},
+    {0, "data-json", "JSON", "set the data to this JSON", OPT_DATA_JSON, .flags = ES_ONCE | ES_NEWER,
+     .other_names = "--json-data --data-raw --argjson"},
+    {0, "no-data", NULL, "append an event without data", OPT_NO_DATA, .flags = ES_NEWER,
+     .other_names = "--empty --allow-empty --null --null-input"},
+    {0, "event-id", "ID", "set the event id; default: a new UUIDv7", OPT_EVENT_ID, .flags = ES_ONCE | ES_NEWER,
+     .other_names = "--uuid --message-id --msg-id --idempotency-key"},
     {0},
 };
 
 const struct es_option es_append_input_options[] = {
+    {0, "json", NULL, "append each JSON value, or each element of an array, as the data of one event", OPT_JSON_VALUES,
+     .flags = ES_REST | ES_SINCE_1_1,
+     .rest_help = "each JSON value, or each element of an array, is the data of one event",
+     .other_names = "--jsonl --ndjson --json-lines --ijson --ijsonl --array --wrap --format --input-format -j -J"},
     {0, "lines", NULL, "append each line as the text of one event (needs STREAM and -t)", OPT_LINES, .flags = ES_REST,
-     .rest_help = "each line is the data of one event"},
+     .rest_help = "each line is the data of one event", .other_names = "--raw-input --plain --line-by-line -l -R"},
     {0, "raw", NULL, "append the whole input as one event (needs STREAM and -t)", OPT_RAW, .flags = ES_REST,
-     .rest_help = "the whole body is the data of one event"},
+     .rest_help = "the whole body is the data of one event",
+     .other_names = "--binary --data-binary --data-file --blob --slurp"},
     {0, "csv", NULL, "append each row of a table with a header as one event", OPT_CSV, .flags = ES_REST | ES_NEWER,
-     .rest_help = "a header, then a row for each event"},
-    {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV, .flags = ES_REST | ES_NEWER},
+     .rest_help = "a header, then a row for each event", .other_names = "--icsv --format --input-format"},
+    {0, "tsv", NULL, "the same, separated by tabs", OPT_TSV, .flags = ES_REST | ES_NEWER,
+     .other_names = "--itsv --tabs"},
     {0, "separator", "CHAR", "the delimiter for --csv: a character or 'tab'; default: detected from the first rows",
      OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_NEWEST,
-     .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows"},
+     .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows",
+     .other_names = "--delimiter --delim --ifs --fs --field-separator -D"},
     {0, "header-line", "N", "the table's header is on line N; ignore what is above it; 0: it has none", OPT_HEADER_LINE,
-     .flags = ES_REST | ES_ONCE | ES_NEWER},
+     .flags = ES_REST | ES_ONCE | ES_NEWER,
+     .other_names = "--no-header --implicit-csv-header --skip-rows --skip-lines"},
     {0, "ragged", NULL, "accept short and long rows; a column without a unique name is called columnN", OPT_RAGGED,
-     .flags = ES_REST | ES_NEWER},
+     .flags = ES_REST | ES_NEWER, .other_names = "--allow-ragged-csv-input"},
     {0, "quotes", "KIND", "backslash: \\\" in a field is a quote; loose: a stray quote is text; may be repeated",
      OPT_QUOTES, .flags = ES_REST | ES_REPEATS | ES_NEWEST},
     {0, "exact", NULL, "a quoted field is text and an empty one is missing, as esdb-read --exact writes them",
      OPT_EXACT_ROWS, .flags = ES_REST | ES_NEWER},
     {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
-     OPT_ENCODING, .flags = ES_REST | ES_ONCE | ES_NEWER},
-    {0, "map", "KEY=PATH",
-     "take event_type, stream_id, event_id, epoch_us, data or metadata.NAME from a field or column", OPT_MAP,
+     OPT_ENCODING, .flags = ES_REST | ES_ONCE | ES_NEWER, .other_names = "--charset --from-code"},
+    {0, "map", "KEY=PATH", "take type, stream, id, time, data or metadata.NAME from a field or column", OPT_MAP,
      .flags = ES_REST | ES_REPEATS | ES_NEWER,
-     .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME"},
+     .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME",
+     .other_names =
+         "--type-field --type-from --stream-field --stream-from --id-field --time-field --timestamp --rename --key -k"},
     {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
-     OPT_CONTENT_TYPE, .flags = ES_REST, .rest_help = "of the data, with lines and raw"},
+     OPT_CONTENT_TYPE, .flags = ES_REST, .rest_help = "of the data, with lines and raw",
+     .other_names = "--mime-type --media-type"},
     {'t', "type", "TYPE", "default event type", 't', .flags = ES_REST,
-     .rest_help = "the event type of events that name none"},
-    {'m', "metadata", "KEY=VALUE", "add KEY to the metadata of each event that lacks it", 'm',
-     .flags = ES_REST | ES_REPEATS, .rest_help = "add to each event's metadata"},
+     .rest_help = "the event type of events that name none", .other_names = "--event-type --kind --name -T"},
+    {'m', "metadata", "KEY=VALUE", "add KEY to the metadata of each event that lacks it; or give a JSON object", 'm',
+     .flags = ES_REST | ES_REPEATS, .rest_help = "add to each event's metadata",
+     .other_names = "--headers --property --attribute --correlation-id -H"},
     {0, "tag", "TAG", "add TAG to metadata.tags", OPT_TAG, .flags = ES_REST | ES_REPEATS | ES_NEWER,
-     .rest_help = "add to metadata.tags"},
+     .rest_help = "add to metadata.tags", .other_names = "--tags --label"},
     {0, "caused-by", "EVENT_ID", "set causation_id and correlation_id from this event", OPT_CAUSED_BY,
-     .flags = ES_REST | ES_ONCE | ES_NEWER, .rest_help = "add causation_id, and the correlation_id of that event"},
+     .flags = ES_REST | ES_ONCE | ES_NEWER, .rest_help = "add causation_id, and the correlation_id of that event",
+     .other_names = "--causation-id --parent"},
     {0, "ignore-unknown", NULL, "drop unknown keys instead of rejecting the event", OPT_IGNORE_UNKNOWN,
      .flags = ES_REST, .rest_help = "drop unknown keys instead of refusing them"},
-    {0, "preserve", NULL, .help = "keep epoch_us from the input; times must not decrease"},
+    {0, "preserve", NULL, .help = "keep epoch_us from the input; times must not decrease",
+     .other_names = "--keep-times --keep-timestamps"},
     {0, "sort", "[PATH]", "order the input by its times; or by the time at PATH, which stays in the data",
-     .flags = ES_ONCE | ES_NEWER},
+     .flags = ES_ONCE | ES_NEWER, .other_names = "--order-by --sort-by"},
     {0, "raise-times", NULL, "keep the input order; an event that is too early gets the previous event's time",
      .flags = ES_SINCE_0_4},
     {0, "system", NULL, .help = "with --preserve: accept system streams ($...), to copy a store"},
     {0, "on-error", "WHAT", "stop (default) at an invalid event, or skip it; exit status 8 either way", OPT_ON_ERROR,
-     .flags = ES_REST, .rest_help = "with batch: stop (default) at an invalid event, or skip it"},
+     .flags = ES_REST, .rest_help = "with batch: stop (default) at an invalid event, or skip it",
+     .other_names = "--skip-invalid --skip-errors --skip-bad --ignore-errors --continue-on-error --keep-going"},
     {0},
 };
 
 const struct es_option es_append_frame_options[] = {
     {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 'e',
-     .flags = ES_REST | ES_REPEATS, .rest_help = "any, no-stream, exists, N, or STREAM=VERSION"},
+     .flags = ES_REST | ES_REPEATS, .rest_help = "any, no-stream, exists, N, or STREAM=VERSION",
+     .other_names = "--expected-version --expect-version --expected-revision --if-version --if-match --if-not-exists "
+                    "--no-stream --new"},
     {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced",
-     .flags = ES_REST | ES_NEWER, .rest_help = "check events against their schemas, even if these are not enforced"},
+     .flags = ES_REST | ES_NEWER, .rest_help = "check events against their schemas, even if these are not enforced",
+     .other_names = "--validate --schema"},
     {0, "seen", "FILE", "append only if what esdb-read --seen FILE read is unchanged; repeatable; implies --atomic",
      .flags = ES_NEWER},
     {0, "atomic", NULL, "write the whole input as one frame, or nothing", OPT_ATOMIC, .flags = ES_REST,
-     .rest_help = "the whole body in one frame; the default"},
+     .rest_help = "the whole body in one frame; the default",
+     .other_names = "--transaction --single-transaction --all-or-nothing"},
     {0, "commands", NULL, "each line is one atomic append with its conditions, and gets one reply", .flags = ES_NEWER},
     {0, "idempotent", NULL, "do not write events again whose ids already exist", OPT_IDEMPOTENT, .flags = ES_REST,
-     .rest_help = "events whose ids exist already are not written again"},
-    {0, "skip-known", NULL, "skip events whose id is already in their stream; append the others",
-     .flags = ES_SINCE_0_4},
+     .rest_help = "events whose ids exist already are not written again",
+     .other_names = "--dedup --dedupe --deduplicate --unique --once"},
+    {0, "skip-known", NULL, "skip events whose id is already in their stream; append the others", .flags = ES_SINCE_0_4,
+     .other_names = "--skip-existing --skip-duplicates --ignore-duplicates"},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE,
      .flags = ES_REST | ES_ONCE, .rest_help = "exactly once: ids are derived from this, and a repeat writes nothing"},
-    {0, "resume", "NAME", "continue where the last import with this NAME stopped", .flags = ES_NEWER},
-    {0, "create", NULL, .help = "create the store if it does not exist"},
+    {0, "resume", "NAME", "continue where the last import with this NAME stopped", .flags = ES_NEWER,
+     .other_names = "--continue --checkpoint"},
+    {0, "create", NULL, .help = "create the store if it does not exist", .other_names = "--init --create-store"},
     {0, "batch", "N", "maximum number of events per frame, 1 .. 1048576; default 4096", OPT_BATCH, .flags = ES_REST,
-     .rest_help = "stream the body, of any size, in frames of at most N events"},
+     .rest_help = "stream the body, of any size, in frames of at most N events",
+     .other_names = "--batch-size --chunk-size"},
     {0, "linger", "MS", "how long a frame waits for more input; default 50", OPT_LINGER, .flags = ES_REST,
-     .rest_help = "with batch: how long a frame waits for more of the body; default 50ms", .rest_argument = "TIME"},
+     .rest_help = "with batch: how long a frame waits for more of the body; default 50ms", .rest_argument = "TIME",
+     .other_names = "--linger-ms --flush-interval"},
     {0, "timeout", "TIME", "how long to wait for a lock, or for a cluster's majority; default 5s", OPT_TIMEOUT,
-     .flags = ES_REST, .rest_help = "how long to wait for a lock, or a cluster's majority; default 5s"},
-    {'q', "quiet", NULL, .help = "print no receipts"},
+     .flags = ES_REST, .rest_help = "how long to wait for a lock, or a cluster's majority; default 5s",
+     .other_names = "--max-time --wait"},
+    {'q', "quiet", NULL, .help = "print no receipts", .other_names = "--silent -s"},
     {0},
 };
 
 static const struct es_option file_options[] = {
     {0, "files", "PATTERN", "import what is new in the matching files, even after rotation; repeatable",
-     .flags = ES_SINCE_0_4},
+     .flags = ES_SINCE_0_4, .other_names = "--input --from-file --glob -i -f"},
     {0, "exclude", "PATTERN", "leave out files with this name; with a slash, with this path; repeatable",
      .flags = ES_SINCE_0_5},
     {0, "finished", NULL, "the files are complete and never rotated: import each path once and whole",
      .flags = ES_SINCE_1_0},
-    {0, "follow", NULL, "keep running, and import what is added to them", .flags = ES_SINCE_0_4},
-    {0, "dry-run", NULL, "only list the files, with what the next run would do and why", .flags = ES_SINCE_0_5},
+    {0, "follow", NULL, "keep running, and import what is added to them", .flags = ES_SINCE_0_4,
+     .other_names = "--watch --tail -f"},
+    {0, "dry-run", NULL, "only list the files, with what the next run would do and why", .flags = ES_SINCE_0_5,
+     .other_names = "--simulate -n"},
     {0},
 };
 
@@ -202,10 +232,47 @@ static int add_map(struct es_append_arguments *a, const char *value, struct esdb
     return 0;
 }
 
+static int add_members(struct es_buffer *object, const struct fmt_json_value *json, struct esdb_error *err) {
+    struct es_buffer room = {0}; /* for the object without white space, and for one key */
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    int rc = 0;
+
+    if (es_buffer_reserve(&room, 2 * json->len) != 0)
+        return es_fail(err, -ENOMEM, "the options");
+    if (object->len == 0)
+        es_buffer_add_string(object, "{}");
+    fmt_json_walk_init(&w, (struct esdb_text){room.chars, fmt_json_strip(json, room.chars)});
+    while (rc == 0 && fmt_json_next_member(&w, &key, &value)) {
+        char *name = room.chars + json->len;
+
+        if (!es_object_add_json(object, (struct esdb_text){name, fmt_json_decode(key, name, json->len)}, value))
+            rc = es_fail(err, ESDB_EUSAGE, "the key %.*s is given twice", (int)key.len, key.at);
+    }
+    es_buffer_release(&room);
+    return rc;
+}
+
+int es_append_take_object(struct es_buffer *object, const char *argument, struct esdb_error *err) {
+    struct fmt_json_error wrong;
+    struct fmt_json_value json;
+
+    if (fmt_json_scan(argument, strlen(argument), &json, &wrong) == FMT_JSON_OK)
+        return json.kind == '{' ? add_members(object, &json, err) : ESDB_END;
+    if (*argument != '{' || strchr(argument, '='))
+        return ESDB_END;
+    return es_fail(err, ESDB_EUSAGE,
+                   "byte %zu: invalid JSON: %s; write KEY=VALUE, or an object in single quotes, as in '{\"total\":12}'",
+                   wrong.offset + 1, wrong.what);
+}
+
 static int add_metadata(struct es_append_arguments *a, const char *pair, struct esdb_error *err) {
     struct esdb_text key, value;
-    int rc = es_parse_pair(pair, &key, &value, err);
+    int rc = es_append_take_object(&a->metadata, pair, err);
 
+    if (rc != ESDB_END)
+        return rc;
+    rc = es_parse_pair(pair, &key, &value, err);
     if (rc == 0)
         rc = es_parse_text(pair, err);
     if (rc == 0 && !es_object_add_text(&a->metadata, key, value))
@@ -223,6 +290,8 @@ int es_append_take(struct es_append_arguments *a, int id, const char *value, str
     switch (id) {
     case OPT_LINES:
         return set_form(a, ESDB_IMPORT_LINES);
+    case OPT_JSON_VALUES:
+        return set_form(a, ESDB_IMPORT_VALUES);
     case OPT_RAW:
         return set_form(a, ESDB_IMPORT_RAW);
     case OPT_CSV:
@@ -296,7 +365,7 @@ int es_append_finish(struct es_append_arguments *a, struct esdb_error *err) {
     if (a->tags.failed || a->maps.failed || a->columns.failed)
         return es_fail(err, -ENOMEM, "the options");
     if (a->has_several_forms)
-        return es_fail(err, ESDB_EUSAGE, "--lines, --raw, --csv and --tsv are mutually exclusive");
+        return es_fail(err, ESDB_EUSAGE, "use only one of --json, --lines, --raw, --csv and --tsv");
     if (a->tags.len > 0 && !es_object_add_json(&a->metadata, FMT_TEXT("tags"), es_buffer_text(&a->tags)))
         return es_fail(err, ESDB_EUSAGE, "-m tags=... cannot be used with --tag");
     o->maps = (const void *)a->maps.at;

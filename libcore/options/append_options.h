@@ -7,6 +7,7 @@
 
 enum {
     OPT_LINES = 256,
+    OPT_JSON_VALUES,
     OPT_RAW,
     OPT_CONTENT_TYPE,
     OPT_IGNORE_UNKNOWN,
@@ -46,6 +47,10 @@ struct es_append_arguments {
 
 /* Takes an option; `value` is NULL for a switch. Errors as in value.h. ESDB_END: it is left to the caller. */
 int es_append_take(struct es_append_arguments *a, int id, const char *value, struct esdb_error *err);
+
+/* If the argument is a JSON object, adds its members to `object` (json_object.h). ESDB_END: it may be KEY=VALUE instead.
+ * ESDB_EUSAGE: it is broken JSON, or repeats a key. */
+int es_append_take_object(struct es_buffer *object, const char *argument, struct esdb_error *err);
 
 /* Call after the last option. ESDB_EUSAGE: options contradict each other. */
 int es_append_finish(struct es_append_arguments *a, struct esdb_error *err);

@@ -2,6 +2,7 @@
 #include "serve/rest/append_parameters.h"
 
 #include "libcore/base/shell_word.h"
+#include "libcore/import/mapping.h"
 #include "serve/auth/access.h"
 #include "serve/http/server.h"
 #include "serve/rest/binary_cloudevent.h"
@@ -61,8 +62,6 @@ static bool take(struct http_request *r, const struct http_pair *p, struct es_ap
 
     if (es_option_find(sv_fail_if_parameters, p->name)) /* sv_expect_fail_if() takes these later */
         return sv_parameter(r, "fail-if") || sv_invalid(r, "%s requires fail-if", p->name);
-    if (id == OPT_MAP && fmt_begins(p->value, "epoch_us="))
-        return sv_problem(r, 403, ES_EXIT_DENIED, "--map epoch_us: the times of events cannot be set over HTTP");
     if (!sv_check_value(r, p->name, es_append_take(a, id, p->value, sv_error())))
         return false;
     if (a->timeout_ms > HTTP_WAIT_MAX_MS || a->import.linger_ms > HTTP_WAIT_MAX_MS)
@@ -78,7 +77,7 @@ static bool take_binary_cloudevent(struct http_request *r, struct http_append_op
     if (!o->is_binary_cloudevent)
         return true;
     if ((i->form != ESDB_IMPORT_JSON && i->form != ESDB_IMPORT_RAW) || i->map_count > 0 || !i->atomic)
-        return sv_invalid(r, "with ce- headers, the body is the data of one CloudEvent: lines, csv, tsv, map and "
+        return sv_invalid(r, "with ce- headers, the body is the data of one CloudEvent: json, lines, csv, tsv, map and "
                              "batch cannot be used");
     i->form = ESDB_IMPORT_EVENT;
     i->content_type = fmt_text(NULL);
@@ -171,8 +170,12 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o) {
     for (size_t i = 0; i < r->target.pair_count; i++)
         if (!take(r, &r->target.pairs[i], a))
             return false;
-    if (!sv_ok(r, es_append_finish(a, sv_error())) || !take_key(r, o) || !choose_frames(r, o) ||
-        !take_binary_cloudevent(r, o) || !take_media_type(r, o) || !sv_parse_expected(r, &o->expected))
+    if (!sv_ok(r, es_append_finish(a, sv_error())))
+        return false;
+    if (es_mapping_gives(&a->import, FMT_KEY_EPOCH_US))
+        return sv_problem(r, 403, ES_EXIT_DENIED, "--map epoch_us: the times of events cannot be set over HTTP");
+    if (!take_key(r, o) || !choose_frames(r, o) || !take_binary_cloudevent(r, o) || !take_media_type(r, o) ||
+        !sv_parse_expected(r, &o->expected))
         return false;
     return check_header_row(r, o) && check_options(r, a);
 }

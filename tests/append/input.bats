@@ -222,7 +222,7 @@ esdb-append: 2 events written, 1 bad event skipped'
 }
 
 @test "--raw: empty input is not an event, JSON is checked" {
-    run_split esdb-append --raw -t R s </dev/null
+    run_split esdb-append --raw -t R s < <(:)
     assert_message 0 'esdb-append: no events on standard input'
     refused "line 2, byte 3: invalid JSON: expected a value" --raw --content-type application/json -t R s < <(printf '[1,\n  }')
 }
@@ -264,7 +264,7 @@ esdb-append: 2 events written, 1 bad event skipped'
 }
 
 @test "an unknown key is refused, unless --ignore-unknown is given" {
-    refused 'line 1, byte 19: unknown key "typo": put it inside "data", or import arbitrary JSON with --map or with --lines --content-type application/json' s <<<'{"event_type":"A","typo":1}'
+    refused 'line 1, byte 19: unknown key "typo": put it inside "data", or store each object as data with --json -t TYPE' s <<<'{"event_type":"A","typo":1}'
     esdb-append -q --ignore-unknown s <<<'{"event_type":"A","typo":1}'
     run esdb-read s --fields event_type,data
     assert_output '{"event_type":"A"}'
@@ -276,12 +276,11 @@ esdb-append: 2 events written, 1 bad event skipped'
     echo '[{"id":1},{"id":2}]' >compact
     jq . compact >indented
     jq '.[]' compact >objects
-    local file converter
+    local file
     for file in compact indented objects; do
         run -8 esdb-append -t Row $file <$file
-        [[ $output =~ through\ (jq\ .*)\ and\ add\ ([^$'\n']*) ]] || fail "$output"
-        converter="${BASH_REMATCH[1]} | esdb-append -q -t Row ${BASH_REMATCH[2]}"
-        sh -c "$converter $file" <$file
+        assert_output --partial "as data with --json"
+        esdb-append -q --json -t Row $file <$file
         assert_equal "$(esdb-read $file --jq .data.id | xargs)" '1 2'
     done
 }

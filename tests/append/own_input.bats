@@ -250,8 +250,8 @@ q "r"'
 @test "common mistakes get a hint" {
     run esdb-append -t Closed s </dev/null
     assert_output --partial '--no-data appends an event without data'
-    run esdb-append -t A -d '{"a":1}' s
-    assert_output --partial 'use --data-json for JSON'
+    run esdb-append -t A -d '[1]' s
+    assert_output --partial 'use --data-json for other JSON'
     run esdb-append s <<<'a,b'
     assert_output --partial 'use --lines or --csv'
     run esdb-read s -f

@@ -108,7 +108,7 @@ $(esdb-read --all)"
     assert_equal "$output" 't --all -S --
 t --all -S --'
     run_split esdb-tail --until-end --all --exec
-    assert_message 2 "esdb-tail: --exec and --exec-loop need a command after --
+    assert_message 2 "esdb-tail: --exec and --exec-loop need a command after --, as in --exec -- ./handler, or --exec -- sh -c 'SCRIPT'
 esdb-tail: try 'esdb-tail --help'"
     run_split esdb-tail --until-end --exec -- true
     assert_equal "$status" 2

@@ -301,3 +301,18 @@ stand_ins() {
     run -0 esdb-tail s --until-end --exec -- true
     assert_output --regexp "^esdb-tail: warning: position 0: the correlation id is longer than 1 KiB[^:]*$"
 }
+
+@test "a path in braces stays text, with a warning if the event has that field" {
+    local text
+    esdb-append -q -t Paid -d who=ann braces
+    for text in '{.data.who}' '{data.who}' '{.stream_id}'; do
+        run -0 esdb-tail braces -n 1 --once --exec -- echo "$text"
+        assert_line "$text"
+        assert_output --partial "warning: $text is passed on as text"
+    done
+    run -9 esdb-tail braces --name careful --strict --once --exec -- true '{data.who}'
+    run -0 esdb-tail braces --name careful --strict --once --exec -- echo '{.metadata.name}' '{{data.who}' --map '{.data.who}'
+    assert_output '{.metadata.name} {data.who} --map {.data.who}'
+    run -2 esdb-tail braces -n 1 --once --exec -- echo '{type}'
+    assert_output --partial 'use {event_type}'
+}

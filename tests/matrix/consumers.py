@@ -17,6 +17,7 @@ from world import BUILD, Process, children, ids_in, wait_for
 
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
+IN_PORTIONS = 'status=0; while "$@" >"$0" || status=$?; [ -s "$0" ]; do cat "$0"; done; exit $status'
 REMOVED = re.compile('retention removed')
 
 
@@ -272,6 +273,16 @@ class NamedTail(Consumer):
 
     def reports(self):
         return super().reports() | ({8} if self.lag().get('parked') else set())
+
+
+class LimitedTail(NamedTail):
+    """It catches up in runs of a few events each."""
+    name = '--limit'
+
+    def command(self, follows: bool) -> list[str]:
+        if follows:
+            return [*super().command(follows), '--limit', '1000000']
+        return ['sh', '-c', IN_PORTIONS, f'{self.id}.portion', *super().command(follows), '--limit', '7']
 
 
 class Exec(NamedTail):
@@ -602,6 +613,6 @@ class OverlappingImport(Import):
         return ['bash', '-c', self.piped(follows, 1, '--map event_id=.id --skip-known --map epoch_us=.time --raise-times')]
 
 
-ALL = [FromPosition, CursorFile, Sql, NamedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
+ALL = [FromPosition, CursorFile, Sql, NamedTail, LimitedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
        CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
        PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, FinishedImport, CursorImport, OverlappingImport]
