@@ -322,6 +322,8 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
         status = ES_EXIT_INVALID;
     else if (status == 0 && result->found == 0 && !r->a->cut)
         status = tell_empty(o, r->a->quiet);
+    if (o->form == ESDB_IMPORT_RAW && !o->content_type.at && result->events == 1 && result->lines > 1)
+        es_hint("--raw has stored the whole input as one event; for an event for each line, use --lines");
     if (!r->a->quiet && result->events > 0 && cmd_stdout()->failed)
         cmd_message("receipts are lost, but %" PRIu64 " event%s written: the last one at position %" PRIu64
                     ", from line %" PRIu64 " of the input",

@@ -282,3 +282,15 @@ q "r"'
     run_split esdb-append -q -t A --map event_id=.id --map metadata.by=.by s <<<'{"ID":1}{"ID":2,"by":"ann"}'
     assert_message 0 'esdb-append: warning: --map event_id: no event of the input has .id [input-format]'
 }
+
+@test "only a person gets a hint that data may be stored in another shape than was meant" {
+    local command
+    seq 2 >two
+    echo '{"event_type":"A","data":1}' >event
+    for command in '-d a.b=1' '-d "a=[1]"' '--raw <two' '--json <event'; do
+        at_terminal "esdb-append -q -t A s $command"
+        assert_output --partial 'hint: '
+        run -0 sh -c "esdb-append -q --strict -t A s $command"
+        assert_output ''
+    done
+}
