@@ -39,7 +39,7 @@ advises() {
     advises '; esdb-read has --percentile' esdb-fold --percentile 5 orders
     advises 'unknown option -limit; use --limit' esdb-read -limit 1 orders
     advises 'give the STREAM as an argument' esdb-read --stream orders
-    for word in --pineapple -Z -= ---; do
+    for word in --pineapple -Y -= ---; do
         run -2 esdb-read "$word" orders
         assert_line "esdb-read: unknown option $word"
     done
