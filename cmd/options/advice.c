@@ -65,6 +65,8 @@ static void add_name(struct es_buffer *b, const struct es_option *o) {
 static void add_description(struct es_buffer *b, const struct es_option *o) {
     if (o->argument && o->argument[0] != '[')
         es_buffer_printf(b, " %s", o->argument);
+    if (o->actions)
+        es_buffer_printf(b, " (with %s)", o->actions);
     es_buffer_printf(b, ": %s", o->help);
 }
 

@@ -33,6 +33,7 @@ advises() {
 @test "an unknown option gets its equivalent, the nearest name or another tool, in a script too" {
     advises 'unknown option --older-than; use --before TIME: ' esdb-scavenge --older-than=30d
     advises 'unknown option -p; use --if-missing: ' esdb-init -p new
+    advises 'use --max-count N (with set): ' esdb-stream truncate orders --keep 1
     advises 'did you mean --reverse?' esdb-read --revrese orders
     advises 'did you mean --segment-size?' esdb-init --file_size 1M new
     advises '; esdb-stream has --max-size' esdb-scavenge --vacuum-size 1G
