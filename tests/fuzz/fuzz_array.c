@@ -1,5 +1,5 @@
-/* Any bytes as the JSON input of an import: the result does not depend on where its pieces end, and an array that is accepted is
- * valid JSON. */
+/* Any bytes as the JSON input of an import, with and without --json: the result does not depend on where its pieces end, and an
+ * array that is accepted is valid JSON. */
 #include <assert.h>
 
 #include "format/text/container.h"
@@ -13,8 +13,9 @@ struct outcome {
     bool is_valid, is_array;
 };
 
-static struct outcome parse(const char *at, size_t len, size_t piece) {
-    const struct esdb_import_options o = {.stream_id = {"s", 1}, .event_type = {"T", 1}, .ignore_unknown = true};
+static struct outcome parse(enum esdb_import_form form, const char *at, size_t len, size_t piece) {
+    const struct esdb_import_options o = {
+        .form = form, .stream_id = {"s", 1}, .event_type = {"T", 1}, .ignore_unknown = form == ESDB_IMPORT_JSON};
     enum es_ingest_result result = ES_INGEST_MORE;
     struct outcome out = {0};
     struct es_ingest g;
@@ -37,18 +38,23 @@ static struct outcome parse(const char *at, size_t len, size_t piece) {
     return out;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    const char *text = (const char *)data;
+static void check(enum esdb_import_form form, const char *text, size_t size) {
     struct fmt_json_error err;
     struct fmt_json_value value;
-
-    if (size == 0 || fmt_container((struct esdb_text){text, size}))
-        return 0;
-    struct outcome whole = parse(text, size, size), bytes = parse(text, size, 1);
+    struct outcome whole = parse(form, text, size, size), bytes = parse(form, text, size, 1);
 
     assert(whole.is_valid == bytes.is_valid && whole.events == bytes.events);
     if (whole.is_valid && whole.is_array && size < FMT_JSON_DEPTH_MAX && !memmem(text, size, FMT_BOM, FMT_BOM_LEN) &&
         !memchr(text, '\x1e', size) && !fmt_wide_encoding(text, size))
         assert(fmt_json_scan(text, size, &value, &err) == FMT_JSON_OK);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    const char *text = (const char *)data;
+
+    if (size == 0 || fmt_container((struct esdb_text){text, size}))
+        return 0;
+    check(ESDB_IMPORT_JSON, text, size);
+    check(ESDB_IMPORT_VALUES, text, size);
     return 0;
 }
