@@ -36,11 +36,19 @@ void cmd_warn_of_constant_statistics(void) {
     }
 }
 
+/* The first dot is optional, but metadata.x is no member of the data. */
+static bool names_member_of_data(const char *keys) {
+    for (const char *at = strstr(keys, "data."); at; at = strstr(at + 1, "data."))
+        if (at == keys || !es_is_name(at[-1]))
+            return true;
+    return false;
+}
+
 void cmd_hint_at_text_data(const struct esdb_event *e) {
     struct es_value data;
     struct es_path path;
 
-    if (!cmd_has("count-by") || !strstr(cmd_text("count-by"), ".data.") || !es_is_watched())
+    if (!cmd_has("count-by") || !names_member_of_data(cmd_text("count-by")) || !es_is_watched())
         return;
     if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
         es_hint("the data of the first event is text, which has no members; to split it into fields, "

@@ -439,6 +439,8 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
     q->to_version = own.to_version;
     q->limit = own.limit;
     q->step_max = own.step_max;
+    s->from_us = own.since_us;
+    s->to_us = own.until_us;
     rc = extend_match(s, q, err);
     q->since_us = MAX(q->since_us, own.since_us); /* these stay times of the append, even with --log-time */
     q->until_us = MIN(q->until_us, own.until_us);
@@ -451,8 +453,8 @@ int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint
     struct es_union u;
 
     if (s->time_paths.len == 0) {
-        q->since_us = since_us;
-        q->until_us = until_us;
+        q->since_us = MAX(since_us, s->from_us);
+        q->until_us = MIN(until_us, s->to_us);
         return 0;
     }
 

@@ -72,6 +72,7 @@ struct es_selection {
     bool is_time_format_only;
     struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
     struct es_buffer parse_json;               /* the value of --parse as a JSON string; empty: none */
+    uint64_t from_us, to_us; /* the times of --from and --to, as es_selection_finish() found them in the query */
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
     struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */

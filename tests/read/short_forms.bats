@@ -141,3 +141,31 @@ END
     expect 201 PUT '/subscriptions/errors?stream=app&grep=out%7Cused&extended-regexp'
     assert_equal "$(esdb-tail --name errors --once --jq .version)" $'0\n1'
 }
+
+@test "esdb-fold --sum takes a path without its dot, as the same projection" {
+    esdb-append -q -t Sale -d total=12 sales
+    run -0 esdb-fold sales --name total --sum data.total
+    assert_output 12
+    run -0 esdb-fold sales --name total --sum .data.total
+    assert_output 12
+}
+
+@test "a member of text gets its hint without the dot too" {
+    echo text | esdb-append -q --lines -t Line plain
+    for keys in data.x type,data.x; do
+        run -0 esdb-read plain --explain --count-by "$keys"
+        assert_output --partial 'hint: the data of the first event is text'
+    done
+    run -0 esdb-read plain --explain --count-by metadata.x
+    refute_output --partial 'is text'
+}
+
+@test "events outside --from and --to do not count as left out by --until" {
+    local day=(esdb-read -S ./old s -c --strict --since 2020-03-06 --until 2020-03-06)
+    echo '{"at":"2020-03-06T12:00:00Z"}' | esdb-append -q -S ./old --create --map time=.at -t A s
+    TZ=UTC run -9 "${day[@]}" --from 2020-03-06T11:00 --to 2020-03-06T13:00
+    for bound in --to=2020-03-05 --to=2020-03-06T11:00 --from=2020-03-06T13:00; do
+        TZ=UTC run -0 "${day[@]}" "$bound"
+        assert_output 0
+    done
+}
