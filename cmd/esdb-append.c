@@ -162,7 +162,8 @@ static void check_event(struct parsed *p) {
         cmd_usage_error("%s builds an event from arguments; leave out --json, which reads standard input",
                         p->event.given);
     if (o->form != ESDB_IMPORT_JSON || o->resume || o->map_count > 0)
-        cmd_usage_error("%s builds an event from arguments: %s cannot be used with it", p->event.given,
+        cmd_usage_error("%s builds an event from arguments: %s cannot be used with it; use only one of them",
+                        p->event.given,
                         o->resume          ? "--resume"
                         : o->map_count > 0 ? "--map"
                                            : "--lines, --raw, --csv and --tsv");
@@ -200,7 +201,7 @@ static void check(struct parsed *p) {
         check_event(p);
     if (p->append.seen && (has_batch || o->resume || o->skip_bad))
         cmd_usage_error("--seen writes a single frame: --batch, --linger, --resume and --on-error=skip cannot be used "
-                        "with it");
+                        "with it; leave them out");
     o->atomic |= p->append.seen != NULL;
     if (esdb_import_options_check(o, &err) != 0 || es_append_check_dialect(&p->request, &err) != 0)
         cmd_usage_error("%s", err.text);
@@ -212,7 +213,7 @@ static void check(struct parsed *p) {
     if (cmd_has("sort"))
         parse_sort(p);
     if (has_batch && (o->atomic || o->source.at))
-        cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it",
+        cmd_usage_error("%s writes a single frame: --batch and --linger cannot be used with it; leave them out",
                         o->source.at ? "--source" : "--atomic");
     if (o->source.at && p->event.event_id)
         es_warn(ES_WARN_IGNORED_OPTION, "--source generates the event ids, which replace those of --event-id");
@@ -307,7 +308,8 @@ static int open_store(const struct parsed *p, esdb **out) {
     *out = NULL;
     if (cmd_store_is_remote()) {
         if (cmd_has("create"))
-            cmd_usage_error("--create cannot be used with an address: a server creates no stores");
+            cmd_usage_error(
+                "--create cannot be used with an address: a server creates no stores; run esdb-init on its host");
         if (p->request.dialect.may_overlap)
             cmd_usage_error("--skip-known cannot be used with an address; use --idempotent --batch 1, or import on the "
                             "store's host");

@@ -53,8 +53,8 @@ static const struct cmd_tool tool = {
 static void take_kind(struct cmd_fold_request *r, const char *name, enum esdb_fold_kind kind) {
     for (const struct cmd_given *g = cmd_first(name); g; g = cmd_next(g)) {
         if (r->has_kind)
-            cmd_usage_error(
-                "--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be repeated");
+            cmd_usage_error("--reduce, --reduce-file, --sum, --count and --stats are mutually exclusive and cannot be "
+                            "repeated; for several statistics, use esdb-read --sum PATH --max PATH");
         r->has_kind = true;
         r->options.kind = kind;
         r->options.program = fmt_text(g->value);
@@ -114,9 +114,9 @@ static void check(const struct cmd_fold_request *r) {
     bool reverse = r->query.flags & ESDB_REVERSE;
 
     if (kind != ESDB_FOLD_TAGGED && flags & (ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
-        cmd_usage_error("--deep and --no-finalize only apply to tagged values");
+        cmd_usage_error("--deep and --no-finalize only apply to tagged values; leave them out");
     if (kind != ESDB_FOLD_TAGGED && kind != ESDB_FOLD_REDUCE && (r->options.init.at || r->save_every || reverse))
-        cmd_usage_error("--init, --right and --save-snapshot only apply to tagged values and --reduce");
+        cmd_usage_error("--init, --right and --save-snapshot only apply to tagged values and --reduce; leave them out");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
         cmd_usage_error("--jq-timeout requires --reduce or --count");
     cmd_refuse_both("right", "save-snapshot");
@@ -129,9 +129,11 @@ static void check_named(const struct cmd_fold_request *r) {
     if (r->options.flags & ESDB_FOLD_PER_STREAM)
         cmd_usage_error("--name keeps one state; --per-stream --save-snapshot keeps one for each stream");
     if (r->save_every || r->has_upto || r->query.flags & ESDB_REVERSE || r->options.kind == ESDB_FOLD_STATS)
-        cmd_usage_error("--save-snapshot, --upto, --right and --stats cannot be used with --name");
+        cmd_usage_error("--save-snapshot, --upto, --right and --stats cannot be used with --name; name the streams, "
+                        "and leave out --name");
     if (cmd_range_given())
-        cmd_usage_error("--since, --until, --as-of and --partition cannot be used with --name: it folds all events");
+        cmd_usage_error("--since, --until, --as-of and --partition cannot be used with --name: it folds all events; "
+                        "name the streams, and leave out --name");
 }
 
 /* Checks the options of --merge and --finalize-only, which read states from standard input. */
@@ -145,7 +147,7 @@ static void check_input(const struct cmd_fold_request *r, int operands) {
         cmd_usage_error("%s reads states from standard input, and can only be combined with --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");
     if (r->finalize_only && (r->options.init.at || r->options.flags & ESDB_FOLD_KEEP_TAGS))
-        cmd_usage_error("--finalize-only cannot be used with --init or --no-finalize");
+        cmd_usage_error("--finalize-only cannot be used with --init or --no-finalize; leave them out");
 }
 
 /* Checks what depends on the selected events, which may be those of a link. */
@@ -153,7 +155,8 @@ static void check_selection(const struct cmd_fold_request *r) {
     if (r->records_seen && !r->selects)
         cmd_usage_error("--seen with --name needs the streams and filters of the projection");
     if (r->name && r->query.from_position > 0)
-        cmd_usage_error("--name folds all events: it cannot be used with a link that was created with --from");
+        cmd_usage_error(
+            "--name folds all events: it cannot be used with a link that was created with --from; leave out --name");
 }
 
 int main(int argc, char **argv) {

@@ -141,11 +141,12 @@ int main(int argc, char **argv) {
     if (args.count > 1)
         cmd_usage_error("only one store is allowed; run esdb-init once for each");
     if (args.count == 1 && cmd_store_given())
-        cmd_usage_error("-S and PATH are mutually exclusive");
+        cmd_usage_error("-S and PATH are mutually exclusive; use only one of them");
     if (args.count == 1 && args.operands[0][0] == '\0')
         cmd_usage_error("PATH must not be empty");
     if (from_log && (policy.max_age_us || policy.max_count))
-        cmd_usage_error("--from-log cannot be combined with a retention policy");
+        cmd_usage_error(
+            "--from-log cannot be combined with a retention policy; set it afterwards with esdb-stream set");
     path = args.count == 1 ? args.operands[0] : NULL;
     if (!path && (status = cmd_store_path(&path)) != 0)
         return cmd_finish(status);

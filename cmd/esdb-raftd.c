@@ -221,16 +221,18 @@ static void check_usage(const struct request *r) {
     struct rd_address address;
 
     if (r->new_key && (r->file || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
-        cmd_usage_error("--keygen cannot be combined with other options");
+        cmd_usage_error("--keygen cannot be combined with other options; run esdb-raftd --keygen FILE first");
     if (!r->new_key && !r->file && !r->invitation)
         cmd_usage_error("missing --config FILE, which names the node, its store and its address; --help shows one");
     if (r->check + r->bootstrap + r->rejoin + r->recover > 1)
-        cmd_usage_error("--check-config, --bootstrap, --rejoin and --recover are mutually exclusive");
-    if (r->invitation && (r->check || r->bootstrap || r->recover))
-        cmd_usage_error("--join cannot be combined with --check-config, --bootstrap or --recover");
-    if (r->expect && (r->new_key || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
         cmd_usage_error(
-            "--expect cannot be combined with --keygen, --check-config, --bootstrap, --rejoin, --recover or --join");
+            "--check-config, --bootstrap, --rejoin and --recover are mutually exclusive; use only one of them");
+    if (r->invitation && (r->check || r->bootstrap || r->recover))
+        cmd_usage_error(
+            "--join cannot be combined with --check-config, --bootstrap or --recover; use only one of them");
+    if (r->expect && (r->new_key || r->check || r->bootstrap || r->rejoin || r->recover || r->invitation))
+        cmd_usage_error("--expect cannot be combined with --keygen, --check-config, --bootstrap, --rejoin, --recover "
+                        "or --join; leave out --expect");
     if (r->recover != (r->without != NULL))
         cmd_usage_error(r->recover ? "--recover: name the lost nodes with --without" : "--without requires --recover");
     if (r->invitation && !exists(r->invitation) && rd_address_parse(r->invitation, &address))

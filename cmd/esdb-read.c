@@ -168,11 +168,11 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         es_hint("-r is --reverse, newest first; jq's -r is -R here: strings without quotes");
     cmd_take_ranges(q);
     if (first && has_limit)
-        cmd_usage_error("--first and -n are mutually exclusive");
+        cmd_usage_error("--first and -n are mutually exclusive; for the first N events, use -n N alone");
     if (a->any && (a->count_only || first || has_limit))
-        cmd_usage_error("--any cannot be used with --count, --first or -n");
+        cmd_usage_error("--any cannot be used with --count, --first or -n; with those, use --exit-status");
     if ((a->any || a->count_only) && cmd_output_given())
-        cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 cannot be used with it",
+        cmd_usage_error("%s prints no events: --output, --fields, --jq and -0 cannot be used with it; leave them out",
                         a->any ? "--any" : "--count");
     check_top(a);
     check_count_by(a);

@@ -154,7 +154,7 @@ static void check_erasing(int patterns) {
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         cmd_refuse_both("erase", others[i]);
     if (cmd_has("dry-run") && cmd_has("compress"))
-        cmd_usage_error("--compress has no effect with --erase --dry-run");
+        cmd_usage_error("--compress has no effect with --erase --dry-run; leave it out");
     if (patterns > 0)
         cmd_usage_error(
             "--erase and a PATTERN are mutually exclusive; give only the event id, or use --erase-selected");
@@ -166,7 +166,7 @@ static void check_selection(const struct cmd_scavenge_request *q, char *const *o
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         cmd_refuse_both("erase-selected", others[i]);
     if (q->dry_run && q->compress)
-        cmd_usage_error("--compress has no effect with --erase-selected --dry-run");
+        cmd_usage_error("--compress has no effect with --erase-selected --dry-run; leave it out");
     if (patterns == 0 && !q->all)
         cmd_usage_error("no streams given; name them or use --all");
     if (!esdb_query_has_filter(cmd_selection()))
@@ -203,7 +203,7 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
         check_compacting(patterns);
     if (q->apply && (patterns > 0 || q->all || q->has_rule || q->plan || q->r.without_snapshot ||
                      q->r.ignore_subscriptions || q->r.flags))
-        cmd_usage_error("--apply cannot be combined with rules or patterns");
+        cmd_usage_error("--apply cannot be combined with rules or patterns; give those to --plan");
     if (q->id_count > 0)
         check_erasing(patterns);
     if (cmd_has("erase-selected"))
@@ -216,7 +216,7 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     cmd_refuse_both("allow-kept", "erase-selected");
     cmd_require("source", "erase");
     if (patterns > 0 && q->all)
-        cmd_usage_error("--all and a PATTERN are mutually exclusive");
+        cmd_usage_error("--all and a PATTERN are mutually exclusive; use only one of them");
     if (q->has_rule && patterns == 0 && !q->all)
         cmd_usage_error("no streams given; name them or use --all");
     for (int i = 0; i < patterns; i++)
@@ -227,14 +227,14 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     if (q->plan && q->archive)
         cmd_usage_error("--archive has no effect with --plan; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
-        cmd_usage_error("--no-compact has no effect with --plan or --dry-run");
+        cmd_usage_error("--no-compact has no effect with --plan or --dry-run; leave it out");
     if (q->plan && q->compress)
         cmd_usage_error("--compress has no effect with --plan; use it with --apply");
     if ((q->plan || q->dry_run) && q->decompress)
         cmd_usage_error("--decompress has no effect with --plan or --dry-run; use it with --apply");
     bool only_archives = q->no_compact && q->archive && q->has_codec;
     if (q->no_compact + (q->compress && !only_archives) + q->decompress > 1)
-        cmd_usage_error("--compress, --decompress and --no-compact are mutually exclusive");
+        cmd_usage_error("--compress, --decompress and --no-compact are mutually exclusive; use only one of them");
 }
 
 /* Rejects "--compress lz4" and "--archive /dir" unless there is such a stream: the defaults would be used. Returns an exit

@@ -76,7 +76,7 @@ static void check(const struct cmd_snapshot_request *r, const struct cmd_args *a
         cmd_usage_error(
             "save: only one STREAM is allowed; the state comes from standard input: save --version N STREAM <FILE");
     if (args->count > 2)
-        cmd_usage_error("%s: only one STREAM is allowed", name);
+        cmd_usage_error("%s: only one STREAM is allowed; run the command once for each", name);
     if (r->action == SAVE && !cmd_has("version"))
         cmd_usage_error(
             "save: missing --version N; to compute the state and save it, run: esdb-fold --save-snapshot %s",

@@ -88,17 +88,20 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (r->action == TRUNCATE && !r->has_before)
         cmd_usage_error("truncate: missing --before VERSION");
     if (actions[r->action].max && count > actions[r->action].max)
-        cmd_usage_error("%s: only one %s is allowed", name, r->action == SET ? "PATTERN" : "STREAM");
+        cmd_usage_error("%s: only one %s is allowed; run the command once for each", name,
+                        r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == SET && has_setting(r) != (count > 0))
         cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count, --max-size or --archive"
                                   : "set: missing PATTERN; '*' means all streams");
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
-        cmd_usage_error("--output is for a list: it cannot be used with %s", r->count ? "--count" : "set PATTERN");
+        cmd_usage_error("--output is for a list: it cannot be used with %s; leave out --output",
+                        r->count ? "--count" : "set PATTERN");
     if (r->hard && !confirm)
         cmd_usage_error("--hard is permanent and requires --confirm=%s", ES_SHELL_WORD(stream));
     cmd_require("confirm", "hard");
     if (confirm && strcmp(confirm, stream) != 0)
-        cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
+        cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted; give the same name twice", confirm,
+                        stream);
 }
 
 static void parse(struct cmd_stream_request *r, struct cmd_args *args) {

@@ -80,7 +80,7 @@ static void check(const struct sub_request *r, int count) {
     if (count > a->max)
         cmd_usage_error("%s: too many arguments; give only %s", a->name, a->needs);
     if (r->action == CHECK && r->has_warn && r->has_max && r->warn > r->max)
-        cmd_usage_error("--warn is greater than --max");
+        cmd_usage_error("--warn is greater than --max; swap them");
     if (r->has_warn && !cmd_has("nagios"))
         es_warn(ES_WARN_IGNORED_OPTION, "--warn has no effect without --nagios");
 }
@@ -105,7 +105,7 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
     esdb_query_init(&r->query);
     cmd_select(&r->query, args->operands + 2, args->count - 2);
     if (r->group && r->query.partitions > 0) /* which may be those of a link */
-        cmd_usage_error("--group and --partition are mutually exclusive");
+        cmd_usage_error("--group and --partition are mutually exclusive; use only one of them");
 }
 
 /* Returns whether this is a call of a Nagios plugin, even if it is otherwise invalid. */

@@ -98,8 +98,9 @@ static void take_named_options(struct tail *t) {
     for (const struct cmd_given *g = cmd_first("ack-every"); g; g = cmd_next(g))
         take_ack_every(t, g);
     if (!t->name && (t->exit_status || t->o.consume.wait))
-        cmd_usage_error("%s requires --name; to stop at the end, use --once; to wait for one event, use --limit 1",
-                        first->option);
+        cmd_usage_error(
+            "%s requires --name; to stop at the end, use --once; to wait for a new event, use -n 0 --limit 1",
+            first->option);
     if (!t->name)
         cmd_usage_error("%s requires --name NAME, under which the store saves the progress", first->option);
 }
@@ -116,9 +117,10 @@ static void check_named(const struct tail *t, bool has_lines) {
     if (t->exit_status && !t->o.consume.once)
         cmd_usage_error("-e requires --once");
     if (t->executes && (t->acks_by_stdin || t->pull))
-        cmd_usage_error("with --exec the command acknowledges: --ack stdin and --pull cannot be used with it");
+        cmd_usage_error(
+            "with --exec the command acknowledges: --ack stdin and --pull cannot be used with it; leave them out");
     if (t->if_free && (t->o.consume.wait || t->o.consume.group))
-        cmd_usage_error("--if-free cannot be used with --wait or --group");
+        cmd_usage_error("--if-free cannot be used with --wait or --group; leave out --if-free");
     if (t->o.limit > 0 && t->o.consume.group)
         cmd_usage_error("--limit cannot be used with --group; use --once to stop at the end");
     cmd_refuse_both("group", "partition");
@@ -180,7 +182,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (t->executes && t->cursor_file)
         cmd_usage_error("--cursor-file cannot be used with --exec: use --name to save the command's progress");
     if (t->executes && t->heartbeat)
-        cmd_usage_error("--heartbeat cannot be used with --exec or --exec-loop");
+        cmd_usage_error("--heartbeat cannot be used with --exec or --exec-loop; leave out --heartbeat");
     if (t->o.command.mode == ES_COMMAND_LOOP && cmd_output_given())
         cmd_usage_error("--exec-loop passes one line of JSON for each answer: use --exec, perhaps with --batch, for "
                         "--jq, --output, --fields and -0");

@@ -44,7 +44,7 @@ static bool applies(const char *option) {
 void cmd_append_commands_check(void) {
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (!applies(g->row->name))
-            cmd_usage_error("%s cannot be used with --commands", g->option);
+            cmd_usage_error("%s cannot be used with --commands; leave it out", g->option);
 }
 
 /* ---- answering ---- */

@@ -63,7 +63,8 @@ void cmd_append_files_check(const struct cmd_args *args) {
         cmd_usage_error("too many arguments; quote the pattern of --files, so that the shell does not expand it");
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         if (cmd_has(refused[i]))
-            cmd_usage_error("--%s cannot be used with --files", refused[i]);
+            cmd_usage_error("--%s cannot be used with --files; leave it out, or give one file on standard input",
+                            refused[i]);
     if (cmd_store_is_remote())
         cmd_usage_error("--files cannot be used with an address; import on the store's host");
 }

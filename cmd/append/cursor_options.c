@@ -28,7 +28,7 @@ static const char *check_printing(const struct cmd_args *args) {
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         if (cmd_was_given(g->row->name) &&
             !es_has_word("print-cursor resume store timeout quiet strict no-warn", g->row->name))
-            cmd_usage_error("%s cannot be used with --print-cursor", g->option);
+            cmd_usage_error("%s cannot be used with --print-cursor; leave it out", g->option);
     esdb_import_options_init(&import);
     import.resume = cmd_text("resume");
     if (!import.resume || args->count > 0)

@@ -120,7 +120,7 @@ void cmd_event_options_check(struct cmd_event_options *e) {
     char *room = e->data_json ? cmd_alloc(strlen(e->data_json)) : NULL;
 
     if ((e->data.len > 0) + (e->data_json != NULL) + e->no_data > 1)
-        cmd_usage_error("-d or --text, --data-json and --no-data are mutually exclusive");
+        cmd_usage_error("-d or --text, --data-json and --no-data are mutually exclusive; use only one of them");
     if (e->event_id && !e->given)
         cmd_usage_error("--event-id requires -d, --data-json or --no-data");
     if (e->event_id)

@@ -52,7 +52,7 @@ const char *cmd_text(const char *name) {
 
 void cmd_refuse_both(const char *one, const char *other) {
     if (cmd_has(one) && cmd_has(other))
-        cmd_usage_error("--%s and --%s are mutually exclusive", one, other);
+        cmd_usage_error("--%s and --%s are mutually exclusive; use only one of them", one, other);
 }
 
 void cmd_require(const char *name, const char *needed) {

@@ -193,7 +193,7 @@ static const struct es_event_columns *fields_or(const char *usual) {
 void cmd_print_begin(void) {
     cmd_csv_check_options();
     if (cmd_csv_is_chosen() && terminator == '\0')
-        cmd_usage_error("-0 cannot be used with --output csv or tsv");
+        cmd_usage_error("-0 cannot be used with --output csv or tsv; leave out -0");
     if (cmd_output_is_spread() && !may_spread)
         cmd_usage_error("--fields: only esdb-read takes [], because it can find all columns first; name them here");
     if (cmd_output_is_spread() && !cmd_csv_is_chosen())

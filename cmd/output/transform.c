@@ -70,7 +70,8 @@ void cmd_transform_begin(void) {
     if (!program)
         return;
     if (!cmd_output_is_plain())
-        cmd_usage_error("--jq cannot be used with --output or --fields");
+        cmd_usage_error("--jq cannot be used with --output or --fields; let the program format its result, as in: -R "
+                        "--jq '[.event_type, .data.total] | @csv'");
     rc = esdb_jq_open(fmt_text(program), &o, &jq, &err);
     if (rc != 0)
         exit(cmd_finish(cmd_report(rc, &err)));

@@ -134,7 +134,7 @@ void cmd_take_link_operand(struct cmd_args *args, int index) {
     if (!cmd_has("link"))
         return;
     if (args->count > index)
-        cmd_usage_error("--link and STREAM are mutually exclusive");
+        cmd_usage_error("--link and STREAM are mutually exclusive; use only one of them");
     if (index > 0)
         operands[0] = args->operands[0];
     operands[index] = stream_of(cmd_text("link"));

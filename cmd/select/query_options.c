@@ -57,7 +57,7 @@ void cmd_take_ranges(struct esdb_query *q) {
     for (const struct cmd_given *g = cmd_first("versions"); g; g = cmd_next(g))
         cmd_check_argument(g, es_parse_versions(g->value, q, &err), &err);
     if (q->from_position > q->to_position || q->since_us > q->until_us)
-        cmd_usage_error("--from is after --to");
+        cmd_usage_error("--from is after --to; swap them");
 }
 
 /* Exits 2 on what only a command line refuses: a request to the server selects all streams by default. */
@@ -65,7 +65,8 @@ static void check_options(void) {
     const struct esdb_query *q = &chosen.q;
 
     if (chosen.link && (q->stream_count > 0 || q->flags & NAMING))
-        cmd_usage_error("--link cannot be used with a STREAM, --all, --system, --literal or --regex");
+        cmd_usage_error("--link cannot be used with a STREAM, --all, --system, --literal or --regex; leave them out, "
+                        "because the link selects the streams");
     if (q->stream_count == 0 && !(q->flags & ESDB_ALL) && !chosen.link && (q->id_count == 0 || q->flags & ESDB_INVERT))
         cmd_usage_error("no streams given; name them or use --all");
 }

@@ -63,7 +63,7 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     if (!has_exec && !has_loop) {
         if (first && strcmp(first->row->name, "timeout") == 0)
             cmd_usage_error("--timeout needs --exec or --exec-loop; to limit the wait for an event, run: timeout "
-                            "SECONDS esdb-tail --limit 1 STREAM");
+                            "SECONDS esdb-tail -n 0 --limit 1 STREAM");
         if (first && strcmp(first->row->name, "batch") == 0)
             cmd_usage_error("--batch needs --exec; to stop after N events, use --limit N");
         if (first)

@@ -314,7 +314,7 @@ static const char *wrong_options(const struct esdb_import_options *o) {
     if (is_own && !o->stream_id.at && !es_mapping_gives(o, FMT_KEY_STREAM_ID))
         return "missing stream; name a STREAM, or map one, as in --map stream_id=.user";
     if (o->stream_id.at && es_mapping_gives(o, FMT_KEY_STREAM_ID))
-        return "--map stream_id=... cannot be used with a STREAM";
+        return "--map stream_id=... cannot be used with a STREAM; use only one of them";
     if (is_own && !o->event_type.at && !es_mapping_gives(o, FMT_KEY_EVENT_TYPE))
         return o->form == ESDB_IMPORT_VALUES
                    ? "--json needs -t TYPE or --map type=.PATH; for events that have event_type and data, leave out "
@@ -335,21 +335,22 @@ static const char *wrong_options(const struct esdb_import_options *o) {
     if (is_text && !is_own && !o->event_type.at)
         return is_raw ? "--raw needs -t TYPE" : "--lines needs -t TYPE";
     if (is_text && (o->ignore_unknown || o->preserve))
-        return is_raw ? "--raw cannot be used with --ignore-unknown or --preserve"
-                      : "--lines cannot be used with --ignore-unknown or --preserve";
+        return is_raw ? "--raw cannot be used with --ignore-unknown or --preserve; leave them out"
+                      : "--lines cannot be used with --ignore-unknown or --preserve; leave them out";
     if (!is_text && o->content_type.at)
         return "--content-type requires --lines or --raw";
     if (o->system && !o->preserve)
         return "--system requires --preserve";
     if (o->idempotent && o->source.at)
-        return "--source generates the event ids: --idempotent cannot be used with it";
+        return "--source generates the event ids: --idempotent cannot be used with it; use only one of them";
     if (o->resume && (o->idempotent || o->source.at))
-        return "--resume cannot be used with --idempotent or --source";
+        return "--resume cannot be used with --idempotent or --source; use only one of them";
     if (o->resume && (*o->resume == '\0' || strlen(o->resume) > 240))
         return "--resume: NAME must be 1 to 240 bytes long";
     if (o->skip_bad && (o->source.at || o->atomic))
-        return o->source.at ? "--source writes all or nothing: --on-error=skip cannot be used with it"
-                            : "--atomic writes all or nothing: --on-error=skip cannot be used with it";
+        return o->source.at
+                   ? "--source writes all or nothing: --on-error=skip cannot be used with it; use only one of them"
+                   : "--atomic writes all or nothing: --on-error=skip cannot be used with it; use only one of them";
     if (o->batch_events < 1 || o->batch_events > FMT_FRAME_EVENTS_MAX)
         return "--batch is out of range (1 .. 1048576)";
     return o->linger_ms > INT32_MAX ? "--linger is too long" : NULL;

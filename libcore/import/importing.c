@@ -22,15 +22,16 @@ int es_import_check_fitting(const struct esdb_import_options *o, const struct es
         return es_fail(err, ESDB_EUSAGE, "--skip-known needs events with ids, as from --map event_id=.id");
     if (dialect->may_overlap && (o->idempotent || o->source.at || o->expectation_count > 0 || o->system))
         return es_fail(err, ESDB_EUSAGE,
-                       "--skip-known cannot be used with --idempotent, --source, --expect or --system");
+                       "--skip-known cannot be used with --idempotent, --source, --expect or --system; leave them out");
     if (dialect->may_step_back && !es_import_keeps_times(o))
         return es_fail(err, ESDB_EUSAGE, "--raise-times requires --preserve or --map epoch_us=.PATH");
     if (dialect->may_step_back && o->idempotent)
         return es_fail(err, ESDB_EUSAGE,
                        "--raise-times changes metadata, which --idempotent compares; use --skip-known instead");
     if (dialect->may_step_back && o->system)
-        return es_fail(err, ESDB_EUSAGE,
-                       "--raise-times cannot be used with --system: a copy of a store keeps its times");
+        return es_fail(
+            err, ESDB_EUSAGE,
+            "--raise-times cannot be used with --system: a copy of a store keeps its times; leave out --raise-times");
     return 0;
 }
 
@@ -43,7 +44,7 @@ static const char *why_not_sorted(const struct esdb_import_options *o, bool has_
         return "--sort cannot be used with --resume, which counts bytes of the input; with --skip-known and ids from "
                "the input, a repeat continues";
     if (o->system)
-        return "--sort cannot be used with --system: a copy of a store must keep its order";
+        return "--sort cannot be used with --system: a copy of a store must keep its order; leave out --sort";
     if (has_path && !is_mapped)
         return "--sort=PATH requires --csv, --tsv or --map; --sort alone orders events by their epoch_us";
     if (has_path && es_import_keeps_times(o))

@@ -90,7 +90,7 @@ const struct es_option es_append_frame_options[] = {
     {'e', "expect", "VERSION", "expected version: any, no-stream, exists or N; or STREAM=VERSION, repeatable", 'e',
      .flags = ES_REST | ES_REPEATS, .rest_help = "any, no-stream, exists, N, or STREAM=VERSION",
      .other_names = "--expected-version --expect-version --expected-revision --if-version --if-match --if-not-exists "
-                    "--no-stream --new"},
+                    "--no-stream --new --version"},
     {0, "check", NULL, "check events against their schemas (esdb-schema), even if not enforced",
      .flags = ES_REST | ES_NEWER, .rest_help = "check events against their schemas, even if these are not enforced",
      .other_names = "--validate --schema"},
@@ -367,7 +367,7 @@ int es_append_finish(struct es_append_arguments *a, struct esdb_error *err) {
     if (a->has_several_forms)
         return es_fail(err, ESDB_EUSAGE, "use only one of --json, --lines, --raw, --csv and --tsv");
     if (a->tags.len > 0 && !es_object_add_json(&a->metadata, FMT_TEXT("tags"), es_buffer_text(&a->tags)))
-        return es_fail(err, ESDB_EUSAGE, "-m tags=... cannot be used with --tag");
+        return es_fail(err, ESDB_EUSAGE, "-m tags=... cannot be used with --tag; give each tag with --tag");
     o->maps = (const void *)a->maps.at;
     o->map_count = a->maps.len / sizeof *o->maps;
     o->text_columns = (const void *)a->columns.at;
@@ -393,7 +393,7 @@ int es_append_check_dialect(const struct es_append_arguments *a, struct esdb_err
 int es_append_add_cause(struct es_append_arguments *a, struct esdb_text id, const struct esdb_event *cause,
                         struct esdb_error *err) {
     if (!es_object_add_text(&a->metadata, FMT_TEXT("causation_id"), id))
-        return es_fail(err, ESDB_EUSAGE, "-m causation_id=... cannot be used with --caused-by");
+        return es_fail(err, ESDB_EUSAGE, "-m causation_id=... cannot be used with --caused-by; use only one of them");
     if (cause)
         es_object_add_correlation(&a->metadata, cause);
     return use_metadata(a, err);

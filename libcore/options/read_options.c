@@ -15,7 +15,7 @@ const struct es_option es_read_range_options[] = {
     {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .flags = ES_REMOTE,
      .rest_help = "only these versions of each stream, inclusive; also A.., ..B, N",
      .other_names = "--from-version --to-version --start-version --end-version --since-version --after-version "
-                    "--min-version --max-version --at-version --revision --from-revision --upto --range"},
+                    "--min-version --max-version --at-version --revision --from-revision --upto --range --version"},
     {'n', "limit", "N", "print at most N events", .flags = ES_REMOTE, .rest_help = "at most N events",
      .other_names = "-m -l --head --lines --max-count --max-messages --max-events --number --num --take --rows"},
     {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",

@@ -252,7 +252,7 @@ static int end_union(struct es_selection *s, struct esdb_error *err) {
     if (rc != 0)
         return rc;
     if (u.count > 0)
-        return es_fail(err, ESDB_EUSAGE, "--union and $or in --match are mutually exclusive");
+        return es_fail(err, ESDB_EUSAGE, "--union and $or in --match are mutually exclusive; use only one of them");
     u.sets = (void *)s->sets.at;
     u.count = s->sets.len / sizeof *u.sets;
     rc = es_union_write(&s->memory, &u, &s->q.match, err);
@@ -292,19 +292,22 @@ static int extend_match(struct es_selection *s, struct esdb_query *q, struct esd
         return rc;
     if (s->parse_json.len > 0) {
         if (u.parse.at)
-            return es_fail(err, ESDB_EUSAGE, "--parse and $parse in --match are mutually exclusive");
+            return es_fail(err, ESDB_EUSAGE,
+                           "--parse and $parse in --match are mutually exclusive; use only one of them");
         u.parse = es_buffer_text(&s->parse_json);
     }
     if (grep_count > 0) {
         if (u.grep.at)
-            return es_fail(err, ESDB_EUSAGE, "--grep and $grep in --match are mutually exclusive");
+            return es_fail(err, ESDB_EUSAGE,
+                           "--grep and $grep in --match are mutually exclusive; use only one of them");
         es_buffer_clear(&s->grep_json);
         es_grep_put(&s->grep_json, (void *)s->greps.at, grep_count, s->ignores_case);
         u.grep = es_buffer_text(&s->grep_json);
     }
     if (path_count > 0) {
         if (u.log_time.at)
-            return es_fail(err, ESDB_EUSAGE, "--log-time and $log_time in --match are mutually exclusive");
+            return es_fail(err, ESDB_EUSAGE,
+                           "--log-time and $log_time in --match are mutually exclusive; use only one of them");
         es_buffer_clear(&s->log_time_json);
         es_log_time_put(&s->log_time_json, (const void *)s->time_paths.at, path_count, s->time_format,
                         s->is_time_format_only, q->since_us, q->until_us);
@@ -394,9 +397,9 @@ static const char *contradiction(const struct es_selection *s) {
     const struct esdb_query *q = &s->q;
 
     if (q->stream_count > 0 && q->flags & ESDB_ALL)
-        return "--all and a stream's name are mutually exclusive";
+        return "--all and a stream's name are mutually exclusive; use only one of them";
     if (q->flags & ESDB_REGEX && q->flags & ESDB_LITERAL)
-        return "--regex and --literal are mutually exclusive";
+        return "--regex and --literal are mutually exclusive; use only one of them";
     if (q->flags & ESDB_REGEX && q->stream_count == 0 && s->greps.len > 0)
         return "--regex is for the names of streams; for a regular expression in --grep, use -E";
     if (q->flags & ESDB_REGEX && q->stream_count == 0)
@@ -415,7 +418,7 @@ static const char *contradiction(const struct es_selection *s) {
         return "--ignore-case needs --grep";
     if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && s->greps.len == 0)
         return "-v needs a filter: --type, --where, --tag, --id, --grep, --match or --select";
-    return q->since_us > q->until_us ? "--since is after --until" : NULL;
+    return q->since_us > q->until_us ? "--since is after --until; swap them" : NULL;
 }
 
 int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {

@@ -8,7 +8,7 @@ const struct es_option es_tail_follow_options[] = {
      .other_names = "--watch --live -F -w"},
     {0, "from", "WHERE", "begin at: start, end, POSITION (or pos:POSITION), TIME", .flags = ES_BY_ADDRESS,
      .other_names = "--from-beginning --from-start --from-end --from-now --from-position --beginning --earliest "
-                    "--latest --offset --start --after --new --no-tail"},
+                    "--latest --offset --start --after --new --no-tail --version"},
     {0, "since", "TIME", "begin at this time: 2025-11-23T15:04, @SECONDS, -2h, yesterday", ES_OPT_SINCE,
      .flags = ES_BY_ADDRESS},
     {0, "limit", "N", "stop after N events; with --name, the next run continues after them",

@@ -106,12 +106,12 @@ esdb-append: try 'esdb-append --help'"
     usage "-d: 'total' must be KEY=VALUE" -t A -d total s
     usage "-d: 'a=2' repeats a key" -t A -d a=1 -d a=2 s
     usage "--data-json: byte 2: invalid JSON: expected a key in double quotes" -t A --data-json '{a}' s
-    usage '-d or --text, --data-json and --no-data are mutually exclusive' -t A -d a=1 --no-data s
+    usage '-d or --text, --data-json and --no-data are mutually exclusive; use only one of them' -t A -d a=1 --no-data s
     usage '-d needs -t TYPE' -d a=1 s
     usage '-d needs a STREAM' -t A -d a=1
-    usage '--no-data builds an event from arguments: --lines, --raw, --csv and --tsv cannot be used with it' -t A --no-data --lines s
+    usage '--no-data builds an event from arguments: --lines, --raw, --csv and --tsv cannot be used with it; use only one of them' -t A --no-data --lines s
     usage '--event-id requires -d, --data-json or --no-data' -t A --event-id a s
-    usage '-m tags=... cannot be used with --tag' -t A --no-data --tag a -m tags=b s
+    usage '-m tags=... cannot be used with --tag; give each tag with --tag' -t A --no-data --tag a -m tags=b s
 }
 
 @test "abbreviations of older options keep their meaning beside newer ones" {

@@ -118,7 +118,7 @@ END
     assert_equal "$(esdb-read -S new s --tag t --jq .metadata.by)" '"ann"'
     for option in -q --expect=0 --seen=f --csv --no-data --batch=1 --source=a:1 --preserve; do
         run -2 esdb-append --commands "$option" </dev/null
-        assert_line "esdb-append: ${option%=*} cannot be used with --commands"
+        assert_line "esdb-append: ${option%=*} cannot be used with --commands; leave it out"
     done
 }
 

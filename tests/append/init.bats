@@ -25,7 +25,7 @@ load ../lib/load
     ESDB_STORE=two esdb-init
     assert_file_exist two/store.yaml
     run_split esdb-init -S one two
-    assert_message 2 "esdb-init: -S and PATH are mutually exclusive
+    assert_message 2 "esdb-init: -S and PATH are mutually exclusive; use only one of them
 esdb-init: try 'esdb-init --help'"
 }
 

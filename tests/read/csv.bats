@@ -153,8 +153,8 @@ END
     refused '--exact requires --output csv or tsv' esdb-read --all --exact
     refused '--exact requires --output csv or tsv' esdb-fold --all --exact
     refused '--exact requires --output csv or tsv' esdb-sub list --exact
-    refused '-0 cannot be used with --output csv or tsv' esdb-read --all --output csv -0
-    refused '--output is for a list: it cannot be used with --count' esdb-stream list --count --output csv
+    refused '-0 cannot be used with --output csv or tsv; leave out -0' esdb-read --all --output csv -0
+    refused '--output is for a list: it cannot be used with --count; leave out --output' esdb-stream list --count --output csv
     refused '--fields: version.x: only data and metadata have members' esdb-read --all --fields version.x
     refused "--fields: 'data..x' is not a path like data.city, data.\"a, b\" or data.items[0].sku" esdb-read --all --fields data..x
     refused '--output table has at most 16 columns; csv and tsv can have more' esdb-read --all --output table --fields "$(seq -s , -f data.%g 17)"

@@ -282,15 +282,15 @@ esdb-read: try 'esdb-read --help'"
     usage 'no streams given; name them or use --all'
     usage 'no streams given; name them or use --all' --select true
     usage 'no streams given; name them or use --all' -v --id x
-    usage '--all and a stream'\''s name are mutually exclusive' --all s
-    usage '--regex and --literal are mutually exclusive' --regex --literal s
+    usage '--all and a stream'\''s name are mutually exclusive; use only one of them' --all s
+    usage '--regex and --literal are mutually exclusive; use only one of them' --regex --literal s
     usage '--regex needs a STREAM: the expression' --regex --all
     usage '--all-tags needs --tag' --all --all-tags
     usage '--select-timeout needs --select or --select-file' --all --select-timeout 2s
     usage '--select-timeout: must be longer than 0' --all --select true --select-timeout 0
     usage '-v needs a filter: --type, --where, --tag, --id, --grep, --match or --select' --all -v
-    usage '--first and -n are mutually exclusive' --all --first -n 2
-    usage '--any cannot be used with --count, --first or -n' --all --any --count
+    usage '--first and -n are mutually exclusive; for the first N events, use -n N alone' --all --first -n 2
+    usage '--any cannot be used with --count, --first or -n; with those, use --exit-status' --all --any --count
     usage '--select is given twice' --all --select true --select false
     usage '--match is given twice' --all --match 1 --match 2
     usage "--where: 'shop' must be KEY=VALUE" --all --where shop

@@ -124,8 +124,8 @@ esdb-read: try 'esdb-read --help'"
     refused '--jq-timeout needs --jq or --jq-file' --jq-timeout 1s
     refused '--jq is given twice' --jq . --jq .data
     for option in --output=table --fields=data --jq=. -0; do
-        refused '--count prints no events: --output, --fields, --jq and -0 cannot be used with it' --count "$option"
-        refused '--any prints no events: --output, --fields, --jq and -0 cannot be used with it' --any "$option"
+        refused '--count prints no events: --output, --fields, --jq and -0 cannot be used with it; leave them out' --count "$option"
+        refused '--any prints no events: --output, --fields, --jq and -0 cannot be used with it; leave them out' --any "$option"
     done
     run_split esdb-tail --all --until-end --jq-timeout 1s
     assert_failure 2
@@ -179,11 +179,11 @@ esdb-read: try 'esdb-read --help'"
     refused_file '--select-file: empty: is empty' --select-file empty
     refused_file '--select-file: nul: contains a NUL byte' --select-file nul
     refused_file '--select-file: large: is larger than 1024 KiB' --select-file large
-    refused_file '--jq and --jq-file are mutually exclusive' --jq . --jq-file program
-    refused_file '--jq and --jq-file are mutually exclusive' --jq-file program --jq .
+    refused_file '--jq and --jq-file are mutually exclusive; use only one of them' --jq . --jq-file program
+    refused_file '--jq and --jq-file are mutually exclusive; use only one of them' --jq-file program --jq .
     refused_file '--jq-file is given twice' --jq-file program --jq-file program
-    refused_file '--select and --select-file are mutually exclusive' --select . --select-file program
-    refused_file '--select and --select-file are mutually exclusive' --select-file program --select .
+    refused_file '--select and --select-file are mutually exclusive; use only one of them' --select . --select-file program
+    refused_file '--select and --select-file are mutually exclusive; use only one of them' --select-file program --select .
     refused_file '--select-file is given twice' --select-file program --select-file program
 }
 

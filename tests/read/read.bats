@@ -163,7 +163,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_message 2 "esdb-read: no streams given; name them or use --all
 esdb-read: try 'esdb-read --help'"
     run_split esdb-read --all a
-    assert_message 2 "esdb-read: --all and a stream's name are mutually exclusive
+    assert_message 2 "esdb-read: --all and a stream's name are mutually exclusive; use only one of them
 esdb-read: try 'esdb-read --help'"
     run_split esdb-read ''
     assert_message 2 "esdb-read: a stream's name is empty

@@ -153,6 +153,6 @@ esdb-read: try 'esdb-read --help'"
     assert_message 2 "esdb-read: --as-of: invalid value 'pos:x'; use TIME, pos:POSITION
 esdb-read: try 'esdb-read --help'"
     run_split esdb-read --all --since 2025-01-02 --until 2025-01-01
-    assert_message 2 "esdb-read: --since is after --until
+    assert_message 2 "esdb-read: --since is after --until; swap them
 esdb-read: try 'esdb-read --help'"
 }

@@ -67,7 +67,8 @@ advises() {
     advises 'takes no number; use --upto VERSION' esdb-fold orders --version 2
     advises 'takes no number; use --upto VERSION' esdb-fold orders --version=2
     advises --versions esdb-read --version 2 orders
-    advises 'takes no number' esdb-append -t A --no-data orders --version -1
+    advises 'takes no number; use --from WHERE' esdb-tail orders --version 2
+    advises 'takes no number; use --expect VERSION' esdb-append -t A --no-data orders --version -1
     run -0 esdb-fold --version orders
     assert_output "$(esdb-fold --version)"
 }
@@ -206,4 +207,20 @@ advises() {
     assert_output --partial 'no event has the type Othr; did you mean Other?'
     run -0 esdb-tail typed --until-end -t Othr
     assert_output ''
+}
+
+@test "options that conflict are refused with a remedy" {
+    advises 'use only one of them' esdb-snapshot load orders --at 1 --upto 2
+    advises 'swap them' esdb-read orders --from 2 --to 1
+    advises 'use --exit-status' esdb-read orders --any --count
+    run -4 esdb-read orders -t Absent --exit-status --count
+    esdb-append -q -t Sale -d total=12 sales
+    advises 'as in: -R --jq' esdb-read sales --jq .data -o csv
+    run -0 eval "esdb-read sales ${lines[0]#*as in: }"
+    assert_output '"Sale",12'
+}
+
+@test "the advice for waiting does not lead to an old event" {
+    advises '-n 0 --limit 1' esdb-tail orders --timeout 5s
+    advises '-n 0 --limit 1' esdb-tail orders --wait
 }

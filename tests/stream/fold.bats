@@ -455,8 +455,8 @@ put() {
     run_split esdb-fold --skip-invalid --sum .data.l a
     assert_equal "$status" 8
     assert_equal "$output" 0
-    run_split esdb-fold --sum data.t a
-    assert_message 2 "esdb-fold: the path 'data.t': byte 1: must start with '.' and a field of the event, such as .data.total"
+    run_split esdb-fold --sum total a
+    assert_message 2 "esdb-fold: the path 'total': byte 1: must start with '.' and a field of the event, such as .data.total"
     run_split esdb-fold --sum .nothing a
     assert_equal "$status" 2
     run_split esdb-fold --sum '.data.' a

@@ -50,7 +50,7 @@ names() {
     assert_failure 2
     assert_line 'esdb-stream: --regex needs a PATTERN: the expression'
     run esdb-stream list --regex --literal a
-    assert_line 'esdb-stream: --regex and --literal are mutually exclusive'
+    assert_line 'esdb-stream: --regex and --literal are mutually exclusive; use only one of them'
     run esdb-stream info --regex a
     assert_line 'esdb-stream: --regex can only be used with list, not with info'
 }
