@@ -61,10 +61,10 @@ SESSION
     setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
 }
 
-# Runs them, and compares what they print.
+# Runs them, and compares what they print. That includes the hints that a reader would get at a terminal.
 run_page() {
     local block
-    run_blocks "$1"
+    as_if_watched run_blocks "$1"
     for block in blocks/*.sh; do
         run grep " ${block##*/}" statuses
         [ "${output%% *}" = 0 ] || [ "${output%% *}" = 141 ] ||

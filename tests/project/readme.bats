@@ -247,12 +247,3 @@ compile_c_program() {
     assert_failure 2
     assert_output --partial 'nowhere: '
 }
-
-@test "the examples of the README and the guides print no hint at a terminal" {
-    for page in README docs/learning/{tutorial,reading,questions,streams,coming-from}; do
-        mkdir -p "$page"
-        (cd "$page" && as_if_watched run_blocks "$page.md")
-    done
-    run grep -r --include='*.actual' ': hint: ' .
-    assert_failure 1
-}
