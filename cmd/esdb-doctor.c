@@ -3,7 +3,7 @@
 
 #include "cmd/doctor/doctor.h"
 #include "cmd/select/archive_option.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/ops/own_node.h"
 

@@ -19,7 +19,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
-#include "libcore/archive/archive_read.h"
+#include "libcore/archive/cursor/archive_read.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/path.h"

@@ -15,7 +15,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
 #include "libcore/archive/archive_inherited.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
 #include "libcore/retention/upgrade.h"

@@ -7,7 +7,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
-#include "libcore/archive/archive_read.h"
+#include "libcore/archive/cursor/archive_read.h"
 #include "libcore/ops/scanning.h"
 
 void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {

@@ -5,7 +5,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/query_options.h"
 #include "libcore/archive/archive_inherited.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"

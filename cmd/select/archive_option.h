@@ -4,7 +4,7 @@
 
 #include "cmd/options/arguments.h"
 #include "libcore/archive/archive_audit.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
  * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL if it

@@ -6,7 +6,7 @@
 #include "cmd/process/sizes.h"
 #include "cmd/stream/stream_actions.h"
 #include "format/system_streams.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/files/known_place.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/ops/own_node.h"

@@ -17,14 +17,8 @@
  *   archive_index.c      tells which archives an erasure need not open
  *   archive_presence.c   tells an erasure whether archives are missing
  *   archive_list.c       lists archives
- *   archive_read.c       reads their events with a cursor, alone or together with those of the store
- *   archive_merge.c      opens archives as that cursor reaches them, and merges their events
- *   archive_stream.c     decides which archive of a stream comes next, and which are outside the range
- *   archive_sieve.c      keeps the wanted events of one archive, in any thread of archive_workers.c
- *   archive_spool.c      holds these events in memory, or in a temporary file
  *   archive_check.c      finds archives that a query needs and that are missing
  *   archive_audit.c      compares all archives with what the log says was archived
- *   archive_fold.c       feeds archived events to a fold
  *   archive_restore.c    appends archived events to a log again
  *   archive_delete.c     deletes an archive on purpose
  *   archive_expiry.c     deletes the archives that are older than a time
@@ -39,12 +33,12 @@
 #include "format/checksum.h"
 #include "format/text/compare.h"
 #include "libcore/archive/archive_child.h"
+#include "libcore/archive/locations/recorded_places.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
 #include "libcore/files/lock_file.h"
 
-#define ES_ARCHIVE_FOLDER "archive" /* in the store */
 #define ES_ARCHIVE_EVENTS "events.jsonl"
 #define ES_ARCHIVE_SALTS "salts"
 #define ES_ARCHIVE_MANIFEST "manifest.json"
@@ -262,10 +256,6 @@ int es_archive_cut(esdb_archive *a, struct esdb_text stream, uint64_t from, uint
 /* Records in the store that archives are kept in this place. Called before the first one is written. */
 int es_archive_note(esdb_archive *a, struct esdb_error *err);
 
-/* Returns a place in the form in which it is recorded; the caller frees it. NULL: out of memory. */
-char *es_archive_canonical(const char *where);
-char *es_archive_own_place(const esdb *db); /* the same for the store's own folder */
-
 /* Returns whether the store has recorded this place. */
 bool es_archive_is_noted(const esdb_archive *a);
 
@@ -293,13 +283,6 @@ struct es_archive_reach {
     bool complete;                            /* with its own folder, it had every archive of the store */
     uint64_t samples[ES_ARCHIVE_SAMPLES_MAX]; /* checksums of keys */
     size_t sample_count;
-};
-
-struct es_archive_place {
-    char *where;       /* owned */
-    uint64_t position; /* of its record */
-    uint64_t since; /* it may have what was archived after this position: its own, or that of a place that moved here */
-    uint64_t examined; /* it holds nothing that was erased before this position */
 };
 
 struct es_missed_range {

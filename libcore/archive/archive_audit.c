@@ -11,7 +11,7 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"

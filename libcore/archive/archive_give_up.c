@@ -7,7 +7,7 @@
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_inherited.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"

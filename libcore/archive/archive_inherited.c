@@ -8,7 +8,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/bookmark.h"

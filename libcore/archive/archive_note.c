@@ -15,11 +15,9 @@
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_missed.h"
 #include "libcore/base/number.h"
-#include "libcore/files/known_place.h"
 #include "libcore/query/one_event.h"
 
 #define PLACE "$archive-place"
-#define PLACE_LOST "$archive-place-lost"
 #define PLACE_MOVED "$archives-moved"
 #define MOVED_OUT "$archives-moved-out"
 #define DELETED "$archive-deleted"
@@ -27,27 +25,6 @@
 #define EXAMINED "$archive-examined"
 #define AWAITED "$archives-awaited"
 #define REACHED "$archive-reached"
-#define HASH_ROOM 17
-
-char *es_archive_canonical(const char *where) {
-    const bool is_path = where[0] && !fmt_begins(where, "exec:") && !strstr(where, "://");
-    char *path = is_path ? es_resolve_path(where) : NULL;
-    return path ? path : strdup(where);
-}
-
-char *es_archive_own_place(const esdb *db) {
-    char *folder, *path;
-    if (asprintf(&folder, "%s/archive", db->path) < 0)
-        return NULL;
-    path = es_archive_canonical(folder);
-    free(folder);
-    return path;
-}
-
-static const char *hash_of(const char *place, char out[HASH_ROOM]) {
-    snprintf(out, HASH_ROOM, "%016" PRIx64, (uint64_t)fmt_checksum(place, strlen(place)));
-    return out;
-}
 
 /* ---- writing ---- */
 
@@ -74,7 +51,7 @@ static int append_place(esdb *db, const char *place, struct esdb_error *err) {
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
     struct es_archive_notes notes;
-    char hash[HASH_ROOM], id[64];
+    char hash[ES_PLACE_HASH_ROOM], id[64];
     (void)es_archive_notes_load(db, &notes, NULL);
     const bool is_recorded = es_archive_place_find(&notes, place) != NULL;
     const uint64_t lost_places = notes.lost_places;
@@ -82,9 +59,9 @@ static int append_place(esdb *db, const char *place, struct esdb_error *err) {
     if (is_recorded)
         return 0;
     if (lost_places == 0)
-        snprintf(id, sizeof id, "place-%s", hash_of(place, hash));
+        snprintf(id, sizeof id, "place-%s", es_place_hash(place, hash));
     else /* it may have been recorded before it was given up */
-        snprintf(id, sizeof id, "place-%s-%" PRIu64, hash_of(place, hash), lost_places);
+        snprintf(id, sizeof id, "place-%s-%" PRIu64, es_place_hash(place, hash), lost_places);
     es_put_object(&data, NULL);
     es_put_string(&data, "where", place);
     return append(db, PLACE, id, &data, &receipt, err);
@@ -99,10 +76,10 @@ static int append_visibly(esdb *db, const char *type, struct es_buffer *data, st
 
 int es_archive_note_position(esdb *db, const char *where, uint64_t before, struct esdb_error *err) {
     struct es_buffer data = {0};
-    char hash[HASH_ROOM];
+    char hash[ES_PLACE_HASH_ROOM];
     es_put_object(&data, NULL);
     if (where)
-        es_put_string(&data, "place", hash_of(where, hash));
+        es_put_string(&data, "place", es_place_hash(where, hash));
     es_put_number(&data, "before", before);
     return append_visibly(db, where ? EXAMINED : OUTDATED, &data, err);
 }
@@ -129,17 +106,17 @@ int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct e
 
 int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err) {
     struct es_buffer data = {0};
-    char hash[HASH_ROOM];
+    char hash[ES_PLACE_HASH_ROOM];
     es_put_object(&data, NULL);
-    es_put_string(&data, "place", hash_of(where, hash));
-    return append_visibly(db, PLACE_LOST, &data, err);
+    es_put_string(&data, "place", es_place_hash(where, hash));
+    return append_visibly(db, ES_PLACE_LOST, &data, err);
 }
 
 int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err) {
     struct es_buffer data = {0};
-    char hash[HASH_ROOM];
+    char hash[ES_PLACE_HASH_ROOM];
     es_put_object(&data, NULL);
-    es_put_string(&data, "place", hash_of(where, hash));
+    es_put_string(&data, "place", es_place_hash(where, hash));
     es_put_number(&data, "since", since);
     return append_visibly(db, PLACE_MOVED, &data, err);
 }
@@ -194,43 +171,19 @@ struct es_archive_place *es_archive_place_find(const struct es_archive_notes *n,
     return p;
 }
 
-static void take_lost_place(struct es_archive_notes *n, struct esdb_text named) {
-    struct es_archive_place *p;
-    char hash[HASH_ROOM];
-    size_t kept = 0;
-    for (size_t i = 0; (p = es_archive_place_at(n, i)); i++) {
-        if (named.at && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
-            free(p->where);
-        else
-            *es_archive_place_at(n, kept++) = *p;
-    }
-    n->places.len = kept * sizeof *p;
-    n->lost_places++;
-}
-
-static int take_place(struct es_archive_notes *n, struct esdb_text where, uint64_t position) {
-    const struct es_archive_place p = {.where = calloc(1, where.len + 1), .position = position, .since = position};
-    if (!p.where)
-        return -ENOMEM;
-    fmt_json_decode(where, p.where, where.len);
-    if (!p.where[0] || es_buffer_add(&n->places, &p, sizeof p) < 0)
-        free(p.where);
-    return es_buffer_check(&n->places);
-}
-
 static void take_examined(struct es_archive_notes *n, struct esdb_text named, uint64_t before) {
     struct es_archive_place *p;
-    char hash[HASH_ROOM];
+    char hash[ES_PLACE_HASH_ROOM];
     for (size_t i = 0; named.at && (p = es_archive_place_at(n, i)); i++)
-        if (before > p->examined && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
+        if (before > p->examined && fmt_json_string_equal(named, fmt_text(es_place_hash(p->where, hash))))
             p->examined = before;
 }
 
 static void take_move(struct es_archive_notes *n, struct esdb_text named, uint64_t since) {
     struct es_archive_place *p;
-    char hash[HASH_ROOM];
+    char hash[ES_PLACE_HASH_ROOM];
     for (size_t i = 0; named.at && (p = es_archive_place_at(n, i)); i++)
-        if (since < p->since && fmt_json_string_equal(named, fmt_text(hash_of(p->where, hash))))
+        if (since < p->since && fmt_json_string_equal(named, fmt_text(es_place_hash(p->where, hash))))
             p->since = since;
 }
 
@@ -274,15 +227,15 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     uint64_t before, since;
     n->count++;
     if (fmt_json_find(data, "where", &value))
-        return take_place(n, value, e->position);
+        return es_places_apply(&n->places, e);
     if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
         es_json_hash(fmt_json_get(data, "stream"), &d.stream)) {
         d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
         return es_buffer_add(fmt_text_is(e->event_type, MOVED_OUT) ? &n->moved_out : &n->deletions, &d, sizeof d);
     }
-    if (fmt_text_is(e->event_type, PLACE_LOST)) {
-        take_lost_place(n, fmt_json_get(data, "place"));
-        return 0;
+    if (fmt_text_is(e->event_type, ES_PLACE_LOST)) {
+        n->lost_places++;
+        return es_places_apply(&n->places, e);
     }
     if (fmt_text_is(e->event_type, PLACE_MOVED) && es_json_number(data, "since", &since)) {
         take_move(n, fmt_json_get(data, "place"), since);
@@ -315,9 +268,7 @@ int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_er
 }
 
 void es_archive_notes_release(struct es_archive_notes *n) {
-    for (size_t i = 0; es_archive_place_at(n, i); i++)
-        free(es_archive_place_at(n, i)->where);
-    es_buffer_release(&n->places);
+    es_places_release(&n->places);
     es_buffer_release(&n->deletions);
     es_buffer_release(&n->moved_out);
     es_buffer_release(&n->reaches);

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"

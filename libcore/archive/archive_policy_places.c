@@ -1,11 +1,13 @@
-/* archive_policy_places.c: opens the locations of archive policies. See archive_policy.h. */
+/* archive_policy_places.c: opens the locations of archive policies. See archive_policy_places.h. */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/text/utf8.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_inherited.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
+#include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/removals.h"
 
@@ -89,6 +91,33 @@ int es_archives_reach(esdb *db, esdb_archive **chain, struct esdb_error *err) {
     *chain = NULL;
     (void)es_archive_open_directories(db, ESDB_APPEND, chain, NULL);
     return es_archive_open_directory(db, NULL, ESDB_APPEND, chain, &own, err);
+}
+
+static int append_directory(esdb *db, struct esdb_text pattern, const char *path, struct esdb_error *err) {
+    esdb_archive *chain = NULL, *a;
+    if (!fmt_utf8_valid(path, strlen(path), NULL))
+        return es_fail(err, ESDB_EUSAGE, "the path of the archive directory is not valid UTF-8");
+    const int rc = es_archive_open_directory(db, path, ESDB_READ, &chain, &a, err);
+    esdb_archive_close(chain);
+    if (rc == 0)
+        es_known_place_remember_disk(db, path);
+    return rc < 0 ? rc : es_archive_policy_record(db, pattern, path, err);
+}
+
+int es_archive_policy_set(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
+    if (!directory)
+        return es_archive_policy_record(db, pattern, NULL, err);
+    char *own = es_archive_own_place(db), *path = es_archive_canonical(directory);
+    int rc;
+    if (!own || !path)
+        rc = es_fail(err, -ENOMEM, "%s", directory);
+    else if (strcmp(own, path) == 0) /* it has another path on each node, and in each copy */
+        rc = es_archive_policy_record(db, pattern, NULL, err);
+    else
+        rc = append_directory(db, pattern, path, err);
+    free(own);
+    free(path);
+    return rc;
 }
 
 /* ---- the location for a query ---- */

@@ -65,7 +65,7 @@ struct es_fold_state {
     };
 };
 
-/* Merges archived events with those of a cursor (archive/archive_fold.c). source NULL: there are none. */
+/* Merges archived events with those of a cursor (archive/cursor/archive_fold.c). source NULL: there are none. */
 struct es_fold_archive {
     void *source;
     uint64_t until_us;

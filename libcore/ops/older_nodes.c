@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "format/text/json_path.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 
 static bool has_value(struct esdb_text object, const char *key, const char *json) {
     struct esdb_text value;

@@ -1,6 +1,6 @@
 #include "libcore/ops/scanning.h"
 
-#include "libcore/archive/archive_read.h"
+#include "libcore/archive/cursor/archive_read.h"
 #include "libcore/base/event_json.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"

@@ -12,7 +12,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"

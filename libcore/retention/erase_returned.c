@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/origin.h"

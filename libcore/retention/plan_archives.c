@@ -9,6 +9,7 @@
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_plan.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
 #include "libcore/base/warning.h"
 #include "libcore/files/known_place.h"

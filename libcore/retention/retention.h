@@ -2,7 +2,7 @@
 #ifndef ES_RETENTION_H
 #define ES_RETENTION_H
 
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
 #include "libcore/retention/plan_archives.h"

@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_merge.h"
+#include "libcore/archive/cursor/archive_merge.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -6,10 +6,10 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_fork.h"
-#include "libcore/archive/archive_heap.h"
 #include "libcore/archive/archive_links.h"
-#include "libcore/archive/archive_stream.h"
-#include "libcore/archive/archive_workers.h"
+#include "libcore/archive/cursor/archive_heap.h"
+#include "libcore/archive/cursor/archive_stream.h"
+#include "libcore/archive/cursor/archive_workers.h"
 #include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"

@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_workers.h"
+#include "libcore/archive/cursor/archive_workers.h"
 
 #include "libcore/os/thread.h"
 

@@ -1,15 +1,16 @@
 /* archive_policy.c: an archive policy is stored beside the limits of its pattern, in "$meta:$policy:PATTERN". It has an event type
  * of its own, which earlier versions pass over, and which they keep like all of that stream. */
-#include "libcore/archive/archive_policy.h"
+#include "libcore/archive/locations/archive_policy.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/text/compare.h"
 #include "format/text/json_path.h"
-#include "format/text/utf8.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/locations/recorded_places.h"
 #include "libcore/base/each.h"
-#include "libcore/files/known_place.h"
+#include "libcore/base/json_writer.h"
+#include "libcore/files/handle.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/os/archive_calls.h"
@@ -60,31 +61,8 @@ static int append(esdb *db, struct esdb_text pattern, bool archives, const char 
                             ESDB_USE_RESERVE, err);
 }
 
-static int append_directory(esdb *db, struct esdb_text pattern, const char *path, struct esdb_error *err) {
-    esdb_archive *chain = NULL, *a;
-    if (!fmt_utf8_valid(path, strlen(path), NULL))
-        return es_fail(err, ESDB_EUSAGE, "the path of the archive directory is not valid UTF-8");
-    const int rc = es_archive_open_directory(db, path, ESDB_READ, &chain, &a, err);
-    esdb_archive_close(chain);
-    if (rc == 0)
-        es_known_place_remember_disk(db, path);
-    return rc < 0 ? rc : append(db, pattern, true, path, err);
-}
-
-int es_archive_policy_set(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
-    if (!directory)
-        return append(db, pattern, true, NULL, err);
-    char *own = es_archive_own_place(db), *path = es_archive_canonical(directory);
-    int rc;
-    if (!own || !path)
-        rc = es_fail(err, -ENOMEM, "%s", directory);
-    else if (strcmp(own, path) == 0) /* it has another path on each node, and in each copy */
-        rc = append(db, pattern, true, NULL, err);
-    else
-        rc = append_directory(db, pattern, path, err);
-    free(own);
-    free(path);
-    return rc;
+int es_archive_policy_record(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
+    return append(db, pattern, true, directory, err);
 }
 
 int es_archive_policy_withdraw(esdb *db, struct esdb_text pattern, struct esdb_error *err) {

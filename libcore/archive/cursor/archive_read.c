@@ -1,10 +1,10 @@
 /* archive_read.c: reads archived events with a cursor, alone or merged with those of the store. */
-#include "libcore/archive/archive_read.h"
+#include "libcore/archive/cursor/archive_read.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/archive/archive_merge.h"
+#include "libcore/archive/cursor/archive_merge.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/query/cursor.h"

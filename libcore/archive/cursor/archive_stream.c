@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_stream.h"
+#include "libcore/archive/cursor/archive_stream.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

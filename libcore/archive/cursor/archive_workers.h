@@ -3,7 +3,7 @@
 #ifndef ES_ARCHIVE_WORKERS_H
 #define ES_ARCHIVE_WORKERS_H
 
-#include "libcore/archive/archive_sieve.h"
+#include "libcore/archive/cursor/archive_sieve.h"
 
 #define ES_ARCHIVE_THREADS_MAX 8u /* more only wait for the reader, and each holds archives in memory */
 

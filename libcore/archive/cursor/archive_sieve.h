@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 
 #include "libcore/archive/archive_catalog.h"
-#include "libcore/archive/archive_spool.h"
+#include "libcore/archive/cursor/archive_spool.h"
 #include "libcore/query/look_back.h"
 #include "libcore/query/preparer.h"
 

@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_sieve.h"
+#include "libcore/archive/cursor/archive_sieve.h"
 
 #include <stdio.h>
 #include <stdlib.h>

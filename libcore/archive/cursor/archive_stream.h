@@ -7,7 +7,7 @@
 #ifndef ES_ARCHIVE_STREAM_H
 #define ES_ARCHIVE_STREAM_H
 
-#include "libcore/archive/archive_sieve.h"
+#include "libcore/archive/cursor/archive_sieve.h"
 #include "libcore/index/tombstones.h"
 
 enum es_landmark_kind { ES_LOWER_BOUND = 1, ES_UPPER_BOUND = 2, ES_BOTH_BOUNDS = ES_LOWER_BOUND | ES_UPPER_BOUND };

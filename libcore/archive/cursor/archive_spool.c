@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_spool.h"
+#include "libcore/archive/cursor/archive_spool.h"
 
 #include <assert.h>
 #include <stdlib.h>

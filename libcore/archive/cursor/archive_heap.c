@@ -1,4 +1,4 @@
-#include "libcore/archive/archive_heap.h"
+#include "libcore/archive/cursor/archive_heap.h"
 
 #include <assert.h>
 
