@@ -4,16 +4,11 @@
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
-#include "libcore/archive/archive_inherited.h"
 #include "libcore/base/timespec.h"
 #include "libcore/options/argument_options.h"
 
-#define USUAL_WAIT_MS 5000
-#define EXPIRY_WAIT_MS (60 * 60 * 1000)
-
 static const struct es_option options[] = {
-    {0, "archive", "WHERE",
-     .help = "a directory, exec:CMD or file:URL; default: that of esdb-stream set, or STORE/archive"},
+    {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: the store's directories"},
     {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
     {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
@@ -167,28 +162,8 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_select(&r->q, args->operands + 1, count);
 }
 
-/* Returns an exit status. */
-static int open_location(esdb *db, const struct cmd_archive_request *r, char **operands, int count,
-                         esdb_archive **out) {
-    /* The configuration says where archives are written; it is no order to delete there. */
-    struct es_location_search search = {.configured = r->action == DELETE ? NULL : cmd_configured_archive(),
-                                        .flags = r->action == DELETE && !r->dry_run ? ESDB_APPEND : ESDB_READ,
-                                        .takes_all = r->action == READ};
-    struct esdb_error err = {0};
-    if (r->archive)
-        return cmd_archive_open(db, r->archive, search.flags, out);
-    if (r->q.stream_count > 0 || r->q.flags & ESDB_ALL)
-        search.q = &r->q;
-    else if (count > 0)
-        return cmd_archive_open_for_keys(db, operands, count, search, out);
-    else if (r->action == VERIFY) /* it goes on to audit all locations */
-        return cmd_report(es_archive_open_for(db, &search, out, NULL, &err), &err);
-    return cmd_archive_open_searched(db, &search, out);
-}
-
 int main(int argc, char **argv) {
     struct cmd_args args;
-    esdb_archive *a;
     esdb *db;
 
     cmd_begin(&tool, &args, argc, argv);
@@ -221,20 +196,7 @@ int main(int argc, char **argv) {
     int status = cmd_open_store(r.action == RESTORE || (deletes && r.before) ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);
-    if (r.before) /* the nightly jobs of several nodes may share the directory */
-        esdb_set_lock_timeout(db, EXPIRY_WAIT_MS);
-    status = open_location(db, &r, args.operands + 1, args.count - 1, &a);
-    if (r.before)
-        esdb_set_lock_timeout(db, USUAL_WAIT_MS);
-    if (status == 0) {
-        struct esdb_error err = {0};
-        if (r.dry_run && !r.archive) /* it has opened the location only for reading */
-            status = cmd_report(es_archive_check_inherited(db, esdb_archive_where(a), &err), &err);
-        if (status == 0)
-            status = r.before ? cmd_archive_delete_old(db, a, &r)
-                              : cmd_archive_act(db, a, &r, args.operands + 1, args.count - 1);
-        esdb_archive_close(a);
-    }
+    status = r.before ? cmd_archive_delete_old(db, &r) : cmd_archive_act(db, &r, args.operands + 1, args.count - 1);
     cmd_leave_store(db);
     return cmd_finish(status);
 }

@@ -4,6 +4,7 @@
 #include "cmd/doctor/doctor.h"
 #include "cmd/select/archive_option.h"
 #include "libcore/archive/locations/archive_policy.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
 #include "libcore/ops/own_node.h"
 
@@ -139,20 +140,21 @@ static bool has_place(const struct es_audit_request *audit, const char *director
 
 /* Lets every check treat the directories of archive policies like those of --archive. Returns the new list, which the caller frees. */
 static const char **add_places_of_policies(struct doctor *d) {
-    struct es_archive_policies policies = {0};
+    struct es_locations list = {0};
     if (d->db)
-        (void)es_archive_policies_load(d->db, &policies, NULL); /* the check of the log reports damage */
-    const size_t most = d->audit.place_count + policies.in_force.len / sizeof(struct es_archive_policy);
+        (void)es_locations_load(d->db, NULL, &list, NULL); /* the check of the log reports damage */
+    const size_t most = d->audit.place_count + list.count;
     const char **places = cmd_alloc((most + 1) * sizeof *places);
     for (size_t i = 0; i < d->audit.place_count; i++)
         places[i] = d->audit.places[i];
     d->audit.places = places;
-    for (ES_EACH(es_archive_policy, p, policies.in_force)) {
-        const int checked = p->directory ? es_archive_check_directory(d->db, p->directory, NULL) : ESDB_EUSAGE;
-        if ((checked == 0 || checked == ESDB_ENOTFOUND) && !has_place(&d->audit, p->directory))
-            places[d->audit.place_count++] = cmd_doctor_text("%s", p->directory);
+    for (ES_EACH(es_location, l, list.all)) {
+        const int checked =
+            l->kind == ES_LOCATION_POLICY ? es_archive_check_directory(d->db, l->where, NULL) : ESDB_EUSAGE;
+        if ((checked == 0 || checked == ESDB_ENOTFOUND) && !has_place(&d->audit, l->where))
+            places[d->audit.place_count++] = cmd_doctor_text("%s", l->where);
     }
-    es_archive_policies_release(&policies);
+    es_locations_release(&list);
     return places;
 }
 

@@ -185,7 +185,7 @@ int main(int argc, char **argv) {
     cmd_warn_of_excluded_day(db, &r.query);
     if (r.with_archive) {
         struct esdb_error err = {0};
-        const int rc = cmd_archive_open_for_reader(db, r.where, r.selects ? &r.query : NULL, &r.archive, &err);
+        const int rc = cmd_archive_open_for_reader(db, r.where, &r.archive, &err);
         status = cmd_report(rc, &err);
     }
     if (status == 0)

@@ -8,6 +8,7 @@
 #include "cmd/config/store_names.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/notify.h"
+#include "cmd/select/archive_option.h"
 #include "serve/serve.h"
 
 #define CONNECTIONS 20000
@@ -153,6 +154,7 @@ int main(int argc, char **argv) {
         cmd_message("cannot initialize libsodium");
         return cmd_finish(ES_EXIT_UNAVAILABLE);
     }
+    cmd_pass_on_configured_archive();
     cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
     cmd_watch_memory();
     return cmd_finish(sv_serve(&o));

@@ -14,8 +14,8 @@ static const struct es_option options[] = {
      .actions = "prove"},
     {0, "extends", "FILE", "the earlier checkpoint of a consistency proof", .flags = ES_ONCE,
      .actions = "prove and check"},
-    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: STORE/archive", .flags = ES_ONCE,
-     .actions = "verify and prove"},
+    {0, "archive", "WHERE", "a directory, exec:CMD or file:URL; default: all of the store's directories",
+     .flags = ES_ONCE, .actions = "verify and prove"},
     {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "verify"},
     {0},
 };
@@ -165,7 +165,7 @@ static int act(esdb *db, struct esdb_error *err) {
         return es_proofs_sign(db, cmd_text("key"), cmd_has("new-history"), &request.out, err);
     if (request.action == CHECK)
         return es_proof_check(&request.proof, old, audit.signers, &request.out, err);
-    int rc = esdb_archive_open(db, cmd_archive_where("archive"), ESDB_READ, &audit.archives, err);
+    int rc = cmd_archive_open_for_reader(db, cmd_archive_where("archive"), &audit.archives, err);
     if (rc == 0 && request.action == VERIFY)
         rc = es_proofs_verify(db, &audit, &request.verdict, err);
     else if (rc == 0)

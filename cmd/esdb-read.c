@@ -314,7 +314,7 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
     then.flags |= ESDB_ON_DEMAND;
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
-    int rc = a->archive ? 0 : cmd_archive_open_for_reader(db, a->where, &then, &a->archive, err);
+    int rc = a->archive ? 0 : cmd_archive_open_for_reader(db, a->where, &a->archive, err);
     return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
 

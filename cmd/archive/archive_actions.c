@@ -7,7 +7,9 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/cursor/archive_read.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/scanning.h"
 
 void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -17,6 +19,41 @@ void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t fr
     es_put_number(b, "from", from);
     es_put_number(b, "to", to);
     cmd_print_record(b);
+}
+
+int cmd_archive_open_requested(esdb *db, const struct cmd_archive_request *r, unsigned flags, esdb_archive **out) {
+    struct esdb_error err = {0};
+    if (r->archive)
+        return cmd_archive_open(db, r->archive, flags, out);
+    const int rc = cmd_archive_open_for_reader(db, NULL, out, &err);
+    if (rc == 0 && r->action != VERIFY) /* that reports damage itself */
+        es_archive_warn_of_unknown_members(*out);
+    return cmd_report(rc, &err);
+}
+
+int cmd_archive_report_left_out(int rc, const struct esdb_error *why, bool has_found) {
+    if (rc == 0 || (rc != ESDB_ENOTFOUND && !has_found))
+        return cmd_report(rc, why);
+    es_warn(ES_WARN_MISSING_ARCHIVES, "%s", why->text);
+    return 0;
+}
+
+static int stop_at_first(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
+    (void)context, (void)key, (void)stream, (void)from, (void)to;
+    return ESDB_END;
+}
+
+bool cmd_archive_has_any(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
+    return esdb_archive_list(a, q, stop_at_first, NULL, err) == ESDB_END;
+}
+
+/* For an action that has found nothing: fails if a directory that it needs cannot be used. */
+static int check_reached(esdb_archive *a, const struct esdb_query *q) {
+    struct esdb_error err = {0};
+    int rc = es_archive_check_mounted(a, &err);
+    if (rc == 0)
+        rc = es_archive_check_searched(a, q, &err);
+    return rc == ESDB_ENOTFOUND ? 0 : cmd_report(rc, &err);
 }
 
 static int list_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -32,11 +69,15 @@ static int list_one(void *context, const char *key, struct esdb_text stream, uin
 
 static int list(esdb_archive *a, struct cmd_archive_request *r, int count) {
     struct esdb_error err = {0};
-    bool chosen = count > 0 || cmd_selection_given(count);
+    const struct esdb_query *q = count > 0 || cmd_selection_given(count) ? &r->q : NULL;
     cmd_records_begin("key,stream_id,from,to");
-    int rc = esdb_archive_list(a, chosen ? &r->q : NULL, list_one, r, &err);
+    int rc = esdb_archive_list(a, q, list_one, r, &err);
     cmd_out_flush(cmd_stdout());
-    return rc == 0 && count > 0 ? cmd_check_archived(a, &r->q) : cmd_report(rc, &err);
+    if (rc < 0)
+        return cmd_report(rc, &err);
+    rc = es_archive_check_searched(a, q, &err);
+    const int status = rc < 0 ? cmd_archive_report_left_out(rc, &err, cmd_archive_has_any(a, q, NULL)) : 0;
+    return status == 0 && count > 0 ? cmd_check_archived(a, q) : status;
 }
 
 /* Progress would get between the events, unless these go to a file. */
@@ -100,7 +141,7 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
     es_archive_cursor_use_threads(c, cmd_is_served(), ES_SCAN_EVENTS, NULL); /* servers have their own */
     status = take_events(db, c, r, &count);
     if (status == 0 && count == 0)
-        status = cmd_report(es_archive_check_mounted(a, &err), &err);
+        status = check_reached(a, &r->q);
     if (status == 0 && !cmd_stdout()->failed)
         warn_of_missing(a, c, r);
     esdb_archive_cursor_explain(c, &x);
@@ -122,7 +163,7 @@ struct verification {
     esdb_archive *a;
     const struct cmd_archive_request *r;
     int status;
-    bool has_foreign;
+    bool has_any, has_foreign;
 };
 
 static int verify_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -131,6 +172,7 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
     struct esdb_archive_info info;
     int rc = esdb_archive_verify(v->a, key, &info, &err);
     (void)stream, (void)from, (void)to;
+    v->has_any = true;
     v->has_foreign |= rc == 0 && !info.own;
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
@@ -148,6 +190,12 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
                        info.own ? "" : " of another store or history");
     }
     return 0;
+}
+
+static int verify_member(void *context, esdb_archive *member, struct esdb_error *err) {
+    struct verification *v = context;
+    v->a = member;
+    return esdb_archive_list(member, NULL, verify_one, v, err);
 }
 
 static int tell_finding(void *context, const struct esdb_finding *f) {
@@ -172,11 +220,13 @@ static int check_complete(esdb *db, struct cmd_archive_request *r, const esdb_ar
 static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **keys, int count) {
     struct verification v = {.a = a, .r = r};
     struct esdb_error err = {0};
-    int rc = count == 0 ? esdb_archive_list(a, NULL, verify_one, &v, &err) : 0;
+    int rc = count == 0 ? es_archive_each_member(a, ES_LOCATION_FORMER, verify_member, &v, &err) : 0;
     for (int i = 0; i < count; i++)
         verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
     if (rc < 0)
         return cmd_report(rc, &err);
+    if (!v.has_any && (v.status = check_reached(a, NULL)) != 0)
+        return v.status;
     const int status = count == 0 ? check_complete(db, r, es_audit_verified(a, v.has_foreign)) : 0;
     return v.status != 0 ? v.status : status;
 }
@@ -264,10 +314,38 @@ int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int co
     return status;
 }
 
+/* Deletes the first copy only, since another one may be the reason why the user can spare it. */
+static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
+    struct es_archive_member *m;
+    esdb_archive *holder, *writer = NULL;
+    int rc = es_archive_holder(a, key, &holder, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; (m = es_archive_member_at(a, i)) && m->handle != holder;)
+        i++;
+    const enum es_location_kind kind = m ? m->location->kind : ES_LOCATION_OWN;
+    const char *where = esdb_archive_where(holder);
+    if (kind > ES_LOCATION_POLICY)
+        return es_fail(err, ESDB_ENOTFOUND,
+                       "%s: is neither in the store nor in the directory of a policy; to delete it, add --archive=%s",
+                       key, ES_SHELL_WORD(where));
+    rc = es_archive_open_checked(db, kind == ES_LOCATION_OWN ? NULL : where, ESDB_APPEND, &writer, err);
+    if (rc == 0)
+        rc = esdb_archive_delete(writer, key, err);
+    esdb_archive_close(writer);
+    for (size_t i = 0; rc == 0 && (m = es_archive_member_at(a, i)); i++)
+        if (m->location->kind == ES_LOCATION_POLICY && es_archive_member_open(a, m) &&
+            esdb_archive_exists(m->handle, key, NULL) == 0)
+            es_warn(ES_WARN_MISSING_ARCHIVES, "%s: was deleted from %s, but a copy remains in %s", key, where,
+                    m->location->where);
+    return rc;
+}
+
 /* Deletes an archive, or gives it up if it is missing. */
-static int delete_one(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
+static int delete_one(esdb *db, esdb_archive *a, const struct cmd_archive_request *r, const char *key,
+                      struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = esdb_archive_delete(a, key, err);
+    int rc = r->archive ? esdb_archive_delete(a, key, err) : delete_unnamed(db, a, key, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     rc = give_up_key(db, key, false, &why);
@@ -281,7 +359,9 @@ static int each(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char *
     int status = 0;
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
-        int rc = r->action == EXISTS ? esdb_archive_exists(a, keys[i], &err) : delete_one(db, a, keys[i], &err);
+        int rc = r->action == EXISTS ? esdb_archive_exists(a, keys[i], &err) : delete_one(db, a, r, keys[i], &err);
+        if (rc == ESDB_ENOTFOUND && r->action == EXISTS && err.stream_id[0]) /* it may be where nobody has looked */
+            es_warn(ES_WARN_MISSING_ARCHIVES, "%s", err.text);
         if (rc == ESDB_ENOTFOUND && r->action == EXISTS)
             status = status ? status : ES_EXIT_NOT_FOUND;
         else if (rc < 0)
@@ -311,7 +391,7 @@ int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int
     return status;
 }
 
-int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count) {
+static int act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count) {
     switch (r->action) {
     case LIST:
         return list(a, r, count);
@@ -324,4 +404,14 @@ int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, ch
     default:
         return each(db, a, r, operands, count);
     }
+}
+
+int cmd_archive_act(esdb *db, struct cmd_archive_request *r, char **operands, int count) {
+    esdb_archive *a;
+    int status = cmd_archive_open_requested(db, r, r->action == DELETE ? ESDB_APPEND : ESDB_READ, &a);
+    if (status != 0)
+        return status;
+    status = act(db, a, r, operands, count);
+    esdb_archive_close(a);
+    return status;
 }

@@ -22,10 +22,19 @@ int cmd_archive_parse_keys(const struct cmd_archive_request *r, char **keys, int
 /* delete --lost: gives up the keys, or without any, the location. */
 int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int count);
 
+/* Opens the location of --archive with these flags, or else all locations for reading. */
+int cmd_archive_open_requested(esdb *db, const struct cmd_archive_request *r, unsigned flags, esdb_archive **out);
+
+/* Reports the result of es_archive_check_searched(). It is only a warning if the action has found archives elsewhere. */
+int cmd_archive_report_left_out(int rc, const struct esdb_error *why, bool has_found);
+
+/* Returns whether there is an archive of the query's streams (NULL: all). */
+bool cmd_archive_has_any(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
+
 /* delete --before */
-int cmd_archive_delete_old(esdb *db, esdb_archive *a, const struct cmd_archive_request *r);
+int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r);
 
 /* Every other action. */
-int cmd_archive_act(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char **operands, int count);
+int cmd_archive_act(esdb *db, struct cmd_archive_request *r, char **operands, int count);
 
 #endif

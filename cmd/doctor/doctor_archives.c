@@ -117,7 +117,7 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
         cmd_doctor_report(d, (struct doctor_finding){DOCTOR_WARNING, .text = refusal.text});
     switch (p->state) {
     case ES_PLACE_CHECKED:
-        if (!is_inherited) /* the original's newer archives belong there */
+        if (!is_inherited && !p->is_former) /* the original's newer archives belong there */
             report_rivals(d, is_own ? NULL : p->where);
         return;
     case ES_PLACE_NOT_CHECKED:
@@ -149,6 +149,19 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
     cmd_doctor_report(d, f);
 }
 
+static void report_contents(struct doctor *d, const struct es_archive_audit *audit) {
+    for (size_t i = 0; i < audit->place_count; i++) {
+        const struct es_audit_place *p = &audit->places[i];
+        if (p->present == 0)
+            continue;
+        const char *size = p->bytes > 0 ? cmd_doctor_text(" (%s)", cmd_doctor_size(p->bytes)) : "";
+        const char *where = i == 0 ? "the store" : cmd_doctor_text("%s, which no backup includes", p->where);
+        cmd_doctor_report(d, (struct doctor_finding){
+                                 DOCTOR_OK, .text = cmd_doctor_text(
+                                                "%s%s in %s", cmd_doctor_count(p->present, "archive"), size, where)});
+    }
+}
+
 static void report_audit(struct doctor *d, const struct es_archive_audit *audit) {
     const bool is_certain = can_call_missing(d, audit);
     size_t present = 0;
@@ -165,11 +178,15 @@ static void report_audit(struct doctor *d, const struct es_archive_audit *audit)
         cmd_doctor_note(d, "this node has yet to copy some from other nodes");
     if (audit->counts[ES_AUDIT_UNSEEN] > 0 && d->findings == 0)
         cmd_doctor_note(d, "some may be on other hosts, and were not checked");
+    const char *size =
+        audit->place_count == 1 ? cmd_doctor_text("; %s in the store", cmd_doctor_size(audit->places[0].bytes)) : "";
     if (present == 0)
         cmd_doctor_ok(d, "there are none");
     else
-        cmd_doctor_ok(d, cmd_doctor_text("%s; none is missing%s", cmd_doctor_count(present, "archive"),
-                                         d->deep ? " or damaged" : " (only --deep reads all their contents)"));
+        cmd_doctor_ok(d, cmd_doctor_text("%s; none is missing%s%s", cmd_doctor_count(present, "archive"),
+                                         d->deep ? " or damaged" : " (only --deep reads all their contents)", size));
+    if (audit->place_count > 1 && audit->counts[ES_AUDIT_MISSING] + audit->counts[ES_AUDIT_UNREADABLE] == 0)
+        report_contents(d, audit);
 }
 
 void cmd_doctor_archives(struct doctor *d) {

@@ -4,12 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "cmd/config/config.h"
+#include "cmd/process/served.h"
 #include "format/text/hex.h"
 
 #define PLACES_MAX 64
+#define SERVERS_ARCHIVE "ESDB_HIDDEN_ARCHIVE"
 
 /* Converts a file: URL (RFC 8089) to an absolute path on this host, and decodes %XX. */
 static const char *where_of(const struct cmd_given *g) {
@@ -73,42 +74,15 @@ int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive *
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 
-int cmd_archive_open_for_reader(esdb *db, const char *where, const struct esdb_query *q, esdb_archive **out,
-                                struct esdb_error *err) {
-    const struct es_location_search search = {q, cmd_configured_archive(), ESDB_READ, .takes_all = true};
-    return where ? esdb_archive_open(db, where, ESDB_READ, out, err) : es_archive_open_for(db, &search, out, NULL, err);
+void cmd_pass_on_configured_archive(void) {
+    const char *configured = cmd_configured_archive();
+    if (configured)
+        setenv(SERVERS_ARCHIVE, configured, 1);
 }
 
-int cmd_archive_open_searched(esdb *db, const struct es_location_search *search, esdb_archive **out) {
-    struct esdb_error others = {0}, err = {0};
-    const int rc = es_archive_open_for(db, search, out, &others, &err);
-    if (others.code != 0)
-        es_warn(ES_WARN_MISSING_ARCHIVES, "%s; name a location with --archive", others.text);
-    return cmd_report(rc, &err);
-}
-
-int cmd_archive_open_for_keys(esdb *db, char *const *keys, int count, struct es_location_search search,
-                              esdb_archive **out) {
-    char(*names)[256] = cmd_alloc((size_t)count * sizeof *names);
-    struct esdb_text *streams = cmd_alloc((size_t)count * sizeof *streams);
-    struct esdb_query q;
-    esdb_query_init(&q);
-    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM;
-    q.streams = streams;
-    q.from_version = UINT64_MAX;
-    q.to_version = 0;
-    for (int i = 0; i < count; i++) {
-        uint64_t from, to;
-        if (esdb_archive_key_parse(fmt_text(keys[i]), names[i], &from, &to, NULL) < 0) /* the action reports it */
-            continue;
-        streams[q.stream_count++] = fmt_text(names[i]);
-        q.from_version = MIN(q.from_version, from);
-        q.to_version = MAX(q.to_version, to);
-    }
-    search.q = &q;
-    const int status = q.stream_count > 0 ? cmd_archive_open_searched(db, &search, out)
-                                          : cmd_archive_open(db, NULL, search.flags, out);
-    free(streams);
-    free(names);
-    return status;
+int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err) {
+    const bool is_served = cmd_is_served();
+    if (where)
+        return esdb_archive_open(db, where, ESDB_READ, out, err);
+    return es_archive_open_set(db, is_served ? getenv(SERVERS_ARCHIVE) : cmd_configured_archive(), is_served, out, err);
 }

@@ -21,7 +21,7 @@ static bool selects_event(esdb *db, const struct esdb_query *q) {
 
     on_demand.flags |= ESDB_ON_DEMAND;
     if (rc == 0 && cmd_has("with-archive"))
-        rc = cmd_archive_open_for_reader(db, cmd_archive_where("with-archive"), &on_demand, &archive, &err);
+        rc = cmd_archive_open_for_reader(db, cmd_archive_where("with-archive"), &archive, &err);
     if (archive)
         rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, &err);
     if (rc == 0)

@@ -3,8 +3,11 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "cmd/process/served.h"
 #include "cmd/process/sizes.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/stat/stat_sample.h"
+#include "libcore/base/each.h"
 #include "libcore/retention/size_limit.h"
 
 static const char *head_name(enum esdb_head_state state) {
@@ -31,6 +34,21 @@ static double ratio(const struct esdb_compression *c) {
 
 static const char *durability_name(const struct esdb_stat *s) {
     return s->settings.durability == ESDB_DURABLE ? "fsync" : "none";
+}
+
+static const char *const location_kinds[] = {[ES_LOCATION_OWN] = "store",
+                                             [ES_LOCATION_POLICY] = "policy",
+                                             [ES_LOCATION_CONFIGURED] = "configured",
+                                             [ES_LOCATION_FORMER] = "former",
+                                             [ES_LOCATION_COMMAND] = "command"};
+
+/* Returns whether there are locations outside the store to show. A client sees none, since a command may contain a password. The
+ * caller releases *out in any case. */
+static bool find_locations(esdb *db, struct es_locations *out) {
+    *out = (struct es_locations){0};
+    if (!cmd_is_served())
+        (void)es_locations_load(db, cmd_configured_archive(), out, NULL); /* a fault of the log has its own line */
+    return out->count > 1;
 }
 
 /* ---- text ---- */
@@ -110,6 +128,14 @@ static void put_size_lines(struct cmd_out *out, esdb *db) {
         put_line(out, "not counted", CMD_PLAIN, "%s in records of removals", size_of(s.removal_records).text);
 }
 
+static void put_location_lines(struct cmd_out *out, esdb *db) {
+    struct es_locations list;
+    if (find_locations(db, &list))
+        for (ES_EACH(es_location, l, list.all))
+            put_line(out, "archives", CMD_PLAIN, "%s (%s)", l->where, location_kinds[l->kind]);
+    es_locations_release(&list);
+}
+
 static void put_warnings(struct cmd_out *out, const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->figures.stat;
     if (sample->figures.replication == ES_DAEMON_SILENT)
@@ -165,6 +191,7 @@ void cmd_stat_page(struct cmd_out *out, const struct stat_sample *sample) {
         put_line(out, "replicated", CMD_PLAIN, "yes; see esdb-cluster status");
     for (size_t i = 0; i < sample->figures.backup_count; i++)
         put_line(out, "backup", CMD_PLAIN, "%s", sample->figures.backups[i].text);
+    put_location_lines(out, sample->db);
     put_warnings(out, sample);
 }
 
@@ -228,6 +255,21 @@ static void put_size_members(struct es_buffer *b, esdb *db) {
     }
 }
 
+static void put_locations(struct es_buffer *b, esdb *db) {
+    struct es_locations list;
+    if (find_locations(db, &list)) {
+        es_put_array(b, "archive_locations");
+        for (ES_EACH(es_location, l, list.all)) {
+            es_put_object(b, NULL);
+            cmd_put_path(b, "where", l->where);
+            es_put_string(b, "kind", location_kinds[l->kind]);
+            es_put_end(b);
+        }
+        es_put_array_end(b);
+    }
+    es_locations_release(&list);
+}
+
 void cmd_stat_json(const struct stat_sample *sample) {
     const struct esdb_stat *s = &sample->figures.stat;
     struct es_buffer *b = cmd_record();
@@ -269,6 +311,7 @@ void cmd_stat_json(const struct stat_sample *sample) {
         es_put_bool(b, "up_to_date", sample->figures.is_up_to_date);
     if (sample->figures.backup_count > 0)
         put_backups(b, &sample->figures);
+    put_locations(b, sample->db);
     if (sample->has_subscriptions)
         put_subscriptions(b, sample);
     cmd_print_record(b);

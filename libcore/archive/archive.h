@@ -54,10 +54,11 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
-    struct es_lock_file lock;    /* in dir, if writable */
-    esdb_archive *next;          /* in db->archives */
-    esdb_archive *companion;     /* owned: the rest of a chain (archive_policy.h) */
-    esdb_archive *also_searched; /* owned: a further location that cursors, lists and checks for gaps include */
+    struct es_lock_file lock;   /* in dir, if writable */
+    esdb_archive *next;         /* in db->archives */
+    esdb_archive *companion;    /* owned: the rest of a chain (archive_policy_places.h) */
+    struct es_archive_set *set; /* owned: it stands for all locations (archive_set.h); NULL: for one */
+    bool is_only_configured;    /* for all stores of the machine; this one has never archived there */
     enum { ES_NOT_ASKED, ES_KNOWN, ES_UNKNOWN } standing; /* es_archive_is_known() */
     struct es_buffer verdicts;                            /* archive_owner.c */
     struct es_hash_index verdicts_by_key;
@@ -104,6 +105,7 @@ int es_archive_put(esdb_archive *a, const char *key, int fd, uint64_t len, struc
 int es_archive_find(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Returns whether the location is the store's own folder, by whatever name. */
 bool es_archive_is_in_store(const esdb_archive *a);
+bool es_archive_is_same(const esdb_archive *a, const esdb_archive *b); /* directory, by whatever name */
 /* Deletes an archive, whoever owns it, and does not record this in the store. */
 int es_archive_remove(esdb_archive *a, const char *key, struct esdb_error *err);
 /* Fails if permissions or a read-only file system forbid that. Changes nothing. Not for a command. */
@@ -370,14 +372,6 @@ int es_archives_check_reached(esdb *db, struct esdb_error *err);
 /* ---- missing and deleted archives (archive_check.c) ---- */
 
 struct es_needed_versions;
-
-/* Returns the versions of a stream that can be within the positions and times of a query. */
-typedef struct es_version_range (*es_versions_within)(const void *context, struct esdb_text stream,
-                                                      const struct esdb_query *q);
-
-/* esdb_archive_is_whole() for only those versions. `within` NULL: all. */
-int es_archive_is_whole_within(esdb_archive *a, const struct esdb_query *q, es_versions_within within,
-                               const void *context, struct esdb_error *err);
 
 /* For a query that esdb_archive_is_whole() has accepted. ESDB_EINCOMPLETE, with the text for a warning: it needs events whose
  * archives were deleted on purpose. */

@@ -11,6 +11,7 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_set.h"
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
@@ -97,15 +98,30 @@ static int add_place_of_policy(struct auditor *x, const char *directory, struct 
     return rc;
 }
 
+static int add_former_place(struct auditor *x, const char *directory, struct esdb_error *err) {
+    char *now = es_archive_canonical(directory);
+    const bool is_known = find_place(x->out, directory) || (now && find_place(x->out, now));
+    free(now);
+    if (is_known || es_archive_check_directory(x->db, directory, NULL) < 0)
+        return 0;
+    const int rc = add_place(x->out, strdup(directory), ES_PLACE_CHECKED, err);
+    if (rc == 0)
+        x->out->places[x->out->place_count - 1].is_former = true;
+    return rc;
+}
+
 /* Damage of the log is left to other checks. */
-static int add_places_of_policies(struct auditor *x, struct esdb_error *err) {
-    struct es_archive_policies policies;
+static int add_locations(struct auditor *x, struct esdb_error *err) {
+    struct es_locations list;
     int rc = 0;
-    (void)es_archive_policies_load(x->db, &policies, NULL);
-    for (ES_EACH(es_archive_policy, p, policies.in_force))
-        if (rc == 0 && p->directory)
-            rc = add_place_of_policy(x, p->directory, err);
-    es_archive_policies_release(&policies);
+    (void)es_locations_load(x->db, NULL, &list, NULL);
+    for (ES_EACH(es_location, l, list.all)) {
+        if (rc == 0 && l->kind == ES_LOCATION_POLICY)
+            rc = add_place_of_policy(x, l->where, err);
+        else if (rc == 0 && l->kind == ES_LOCATION_FORMER)
+            rc = add_former_place(x, l->where, err);
+    }
+    es_locations_release(&list);
     return rc;
 }
 
@@ -114,7 +130,7 @@ static int add_named_places(struct auditor *x, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i < x->request->place_count; i++)
         if (x->request->places[i])
             rc = add_place(x->out, es_archive_canonical(x->request->places[i]), ES_PLACE_CHECKED, err);
-    return rc == 0 && x->request->follows_policies ? add_places_of_policies(x, err) : rc;
+    return rc == 0 && x->request->follows_policies ? add_locations(x, err) : rc;
 }
 
 static int add_recorded_places(struct auditor *x, struct esdb_error *err) {
@@ -176,6 +192,11 @@ static int examine_file(struct auditor *x, const struct es_archive_search *index
     return rc == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE ? ESDB_ENOTFOUND : rc;
 }
 
+static uint64_t size_of(const esdb_archive *a, const char *key) {
+    struct stat st;
+    return !a->command && es_fstatat(a->dir, key, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
 static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struct esdb_text keys,
                          struct esdb_error *err) {
     struct es_archive_search index = {.a = a};
@@ -190,7 +211,11 @@ static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struc
         const int fault = x->out->places[place].is_verified ? 0 : examine_file(x, &index, e.key, &why);
         if (fault == 0) {
             x->out->places[place].present++;
+            if (x->request->depth != ES_AUDIT_KEYS)
+                x->out->places[place].bytes += size_of(a, e.key);
             es_buffer_printf(&x->intact_keys, "%s\n", e.key);
+        } else if (fault == -EACCES && x->out->places[place].is_former) {
+            x->out->places[place].state = ES_PLACE_NOT_CHECKED;
         } else if (fault != ESDB_ENOTFOUND) {
             x->out->places[place].unreadable++;
             es_buffer_printf(&x->unreadable_keys, "%s\n", e.key);
@@ -205,18 +230,16 @@ static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struc
 static int note_unreachable(struct es_audit_place *p, int code, struct esdb_error *err) {
     if (es_is_shortage(code))
         return es_pass_on(err, code, &p->why);
-    p->state = ES_PLACE_UNREACHABLE;
+    p->state = p->is_former ? ES_PLACE_NOT_CHECKED : ES_PLACE_UNREACHABLE;
     return 0;
 }
 
-static bool is_verified(const struct auditor *x, size_t place) {
-    const esdb_archive *a = x->request->verified;
-    if (!a || es_archive_is_in_store(a))
-        return a && place == 0;
-    char *where = es_archive_canonical(a->where);
-    const bool is_same = where && strcmp(where, x->out->places[place].where) == 0;
-    free(where);
-    return is_same;
+static bool is_among(const esdb_archive *a, const esdb_archive *verified) {
+    const struct es_archive_member *m;
+    for (size_t i = 0; (m = es_archive_member_at(verified, i)); i++)
+        if (m->handle && m->failure.code == 0 && es_archive_is_same(a, m->handle))
+            return true;
+    return a->command ? strcmp(a->where, verified->where) == 0 : es_archive_is_same(a, verified);
 }
 
 static int examine_place(struct auditor *x, size_t place, struct esdb_error *err) {
@@ -234,11 +257,11 @@ static int examine_place(struct auditor *x, size_t place, struct esdb_error *err
     }
     if (rc < 0)
         return note_unreachable(p, rc, err);
-    p->is_verified = is_verified(x, place);
+    p->is_verified = x->request->verified && is_among(a, x->request->verified);
     rc = es_key_list_of(a, &keys, &p->why);
     if (rc == 0 && keys.len == 0 && !a->command) /* it may be an empty mount point */
         rc = es_known_place_judge(x->db, p->where, "its archives", &p->why);
-    if (rc < 0)
+    if (rc < 0 || (p->is_former && keys.len == 0))
         rc = note_unreachable(p, rc, err);
     else
         rc = examine_files(x, a, place, es_buffer_text(&keys), err);
@@ -380,5 +403,5 @@ void es_archive_audit_release(struct es_archive_audit *audit) {
 }
 
 const esdb_archive *es_audit_verified(const esdb_archive *a, bool has_foreign) {
-    return has_foreign && es_archive_is_in_store(a) ? NULL : a;
+    return has_foreign && (a->set || es_archive_is_in_store(a)) ? NULL : a;
 }

@@ -1,8 +1,8 @@
 /* archive_audit.h: compares the versions that the log records as archived, less those that were erased or given up, with
  * the archives that are there. An audit takes no lock and changes no file.
  *
- * It opens only the store's own folder and the places that the caller names. A place that only the log names may be a
- * command, and is never opened. The log does not say which outside place got an archive, so absent versions count as
+ * It opens the store's own folder, the places that the caller names, and on request the directories of locations/locations.h. A
+ * command that only the log names is never run. The log does not say which outside place got an archive, so absent versions count as
  * missing only if every place that may have them was checked. */
 #ifndef ES_ARCHIVE_AUDIT_H
 #define ES_ARCHIVE_AUDIT_H
@@ -20,7 +20,7 @@ struct es_audit_request {
     enum es_audit_depth depth;
     const char *const *places; /* further ones, as for esdb_archive_open(); NULLs and repetitions are skipped */
     size_t place_count;
-    bool follows_policies;        /* the directories of archive policies are further places */
+    bool follows_policies;        /* the directories of policies, and former ones, are further places */
     bool asks_nodes;              /* in a cluster, asks the daemon whether other nodes have what is absent here */
     bool only_lists_commands;     /* even a deep audit fetches nothing through a command */
     bool notes_unread;            /* es_archives_verify() then names the commands that were only listed */
@@ -43,6 +43,8 @@ struct es_audit_place {
     char *where; /* in the form in which the log records places */
     enum es_audit_place_state state;
     bool is_verified;      /* it is request->verified */
+    bool is_former;        /* ES_LOCATION_FORMER: if it cannot be read or is empty, it counts as not checked */
+    uint64_t bytes;        /* of the present archives; 0 for a command, and with ES_AUDIT_KEYS */
     size_t present;        /* archives in which no fault was found */
     size_t unreadable;     /* the others */
     struct esdb_error why; /* ES_PLACE_UNREACHABLE: the reason */

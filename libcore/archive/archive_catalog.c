@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/base/each.h"
 #include "libcore/filter/stream_filter.h"
 
 struct listing {
@@ -34,18 +35,40 @@ static int by_stream_and_version(const void *a, const void *b) {
     return order ? order : (x->to > y->to) - (x->to < y->to);
 }
 
-int es_archive_catalog_load(esdb_archive *a, struct es_stream_filter *streams, struct es_archive_catalog *out,
-                            struct esdb_error *err) {
+static int list_member(void *context, esdb_archive *member, struct esdb_error *err) {
+    struct listing *l = context;
+    l->latest.location = member;
+    return es_archive_keys(member, add_key, l, err);
+}
+
+int es_archive_catalog_load(esdb_archive *a, enum es_location_kind last, struct es_stream_filter *streams,
+                            struct es_archive_catalog *out, struct esdb_error *err) {
     *out = (struct es_archive_catalog){0};
     struct listing l = {.streams = streams, .names = &out->names};
-    int rc = 0;
-    for (l.latest.location = a; rc == 0 && l.latest.location; l.latest.location = l.latest.location->also_searched)
-        rc = es_archive_keys(l.latest.location, add_key, &l, err);
+    const int rc = es_archive_each_member(a, last, list_member, &l, err);
     out->archives = (struct es_listed_archive *)(void *)l.archives.at;
     out->count = l.archives.len / sizeof *out->archives;
     if (out->count > 0)
         qsort(out->archives, out->count, sizeof *out->archives, by_stream_and_version);
     return rc;
+}
+
+int es_archive_catalog_add(struct es_archive_catalog *c, const struct es_buffer *archives, struct esdb_error *err) {
+    struct es_listed_archive *all =
+        archives->failed ? NULL : realloc(c->archives, (c->count + 1) * sizeof *all + archives->len);
+    if (!all)
+        return es_fail(err, -ENOMEM, "archives");
+    c->archives = all;
+    for (ES_EACH(es_listed_archive, added, *archives)) {
+        struct es_listed_archive copy = *added;
+        if (c->count > 0 && fmt_text_equal(copy.stream, all[c->count - 1].stream))
+            copy.stream = all[c->count - 1].stream;
+        else if (es_pool_keep(&c->names, &copy.stream) < 0)
+            return es_fail(err, -ENOMEM, "archives");
+        all[c->count++] = copy;
+    }
+    qsort(all, c->count, sizeof *all, by_stream_and_version);
+    return 0;
 }
 
 void es_archive_catalog_release(struct es_archive_catalog *c) {

@@ -3,18 +3,33 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "libcore/archive/archive_catalog.h"
+#include "libcore/archive/archive_check.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/removals.h"
 #include "libcore/store/range_check.h"
 #include "libcore/stream/origin.h"
 
+/* A former directory, from which the gaps of a catalog are filled. */
+struct filling {
+    struct es_archive_member *member;
+    struct es_stream_filter *streams;
+    bool has_gap;                      /* so the directory was listed */
+    struct es_archive_catalog offered; /* an archive that was taken has no location */
+    struct es_buffer taken;            /* struct es_listed_archive */
+};
+
 struct check {
     esdb_archive *a;
     const struct esdb_query *q;
-    bool listed;
-    struct es_archive_catalog catalog;
+    const struct es_archive_catalog *catalog; /* NULL: `listed` is loaded for `whole` once something was archived */
+    struct es_archive_catalog listed;
+    const struct esdb_query *whole;
+    bool has_notes;
+    bool wants_hidden;
+    bool wants_later;          /* what was archived after q->as_of counts too */
+    bool trusts_keys;          /* where the store archives, it opens no archive to see whose that is */
+    struct filling *filling;   /* NULL: a gap is an error */
     es_versions_within within; /* may be NULL */
     const void *context;
     struct es_archive_notes notes;
@@ -34,11 +49,12 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
                      uint64_t *last) {
     char key[FMT_ARCHIVE_KEY_ROOM];
     *first = skip_erased(erased, *first);
-    for (size_t i = es_archive_catalog_find(&c->catalog, stream); i < c->catalog.count && *first <= *last; i++) {
-        const struct es_listed_archive *e = &c->catalog.archives[i];
+    for (size_t i = es_archive_catalog_find(c->catalog, stream); i < c->catalog->count && *first <= *last; i++) {
+        const struct es_listed_archive *e = &c->catalog->archives[i];
         if (!fmt_text_equal(e->stream, stream) || e->from > *last)
             break;
-        if (e->to < *first || es_archive_is_foreign(e->location, es_listed_archive_key(e, key)))
+        const bool is_trusted = c->trusts_keys && !e->location->is_only_configured;
+        if (e->to < *first || (!is_trusted && es_archive_is_foreign(e->location, es_listed_archive_key(e, key))))
             continue;
         if (e->from > *first)
             *last = e->from - 1;
@@ -82,8 +98,8 @@ static bool is_outside_query(const struct check *c, struct esdb_text stream, uin
     const struct es_listed_archive *earlier = NULL, *later = NULL;
     char key[FMT_ARCHIVE_KEY_ROOM];
     struct esdb_archive_info info;
-    for (size_t i = es_archive_catalog_find(&c->catalog, stream); !later && i < c->catalog.count; i++) {
-        const struct es_listed_archive *e = &c->catalog.archives[i];
+    for (size_t i = es_archive_catalog_find(c->catalog, stream); !later && i < c->catalog->count; i++) {
+        const struct es_listed_archive *e = &c->catalog->archives[i];
         if (!fmt_text_equal(e->stream, stream))
             break;
         if (e->to < first)
@@ -111,22 +127,63 @@ static bool find_wanted(const struct check *c, const struct es_removal *r, struc
     return false;
 }
 
+static void fill_gap(esdb_archive *a, struct filling *f, struct esdb_text stream, uint64_t first, uint64_t last) {
+    if (!f->has_gap && es_archive_member_open(a, f->member))
+        (void)es_archive_catalog_load(f->member->handle, ES_LOCATION_FORMER, f->streams, &f->offered,
+                                      &f->member->failure);
+    f->has_gap = true;
+    for (size_t i = es_archive_catalog_find(&f->offered, stream); i < f->offered.count; i++) {
+        struct es_listed_archive *e = &f->offered.archives[i];
+        if (!fmt_text_equal(e->stream, stream) || e->from > last)
+            break;
+        if (e->location && e->to >= first) {
+            es_buffer_add(&f->taken, e, sizeof *e);
+            e->location = NULL;
+        }
+    }
+}
+
+/* Fills the gaps within first .. end, or reports the first of them. */
+static int handle_gaps(const struct check *c, const struct es_removal *r, struct esdb_text erased, uint64_t first,
+                       uint64_t end, struct esdb_error *err) {
+    char searched[ES_SEARCHED_ROOM];
+    for (uint64_t last = end; find_wanted(c, r, erased, &first, &last); first = last + 1, last = end) {
+        if (!c->filling)
+            return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
+                                  "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,
+                                  es_archive_searched(c->a, searched));
+        fill_gap(c->a, c->filling, r->stream, first, last);
+        if (last == end)
+            break;
+    }
+    return 0;
+}
+
+static int load_once(struct check *c, struct esdb_error *err) {
+    int rc = 0;
+    if (!c->catalog) {
+        c->catalog = &c->listed;
+        rc = es_archive_catalog_for(c->a, c->whole, false, &c->listed, err);
+    }
+    if (rc == 0 && !c->has_notes)
+        rc = es_archive_notes_load(c->a->db, &c->notes, err);
+    c->has_notes = true;
+    return rc;
+}
+
 static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct check *c = context;
     struct es_stream_tombstones then, now;
     if (!r->archived)
         return 0;
-    int rc = c->listed ? 0 : es_archive_catalog_load(c->a, NULL, &c->catalog, err);
-    if (rc == 0 && !c->listed && !c->needed)
-        rc = es_archive_notes_load(c->a->db, &c->notes, err);
-    c->listed = true;
+    int rc = load_once(c, err);
     if (rc == 0)
         rc = es_tombstones_of(c->a->db, r->stream, c->q->as_of < UINT64_MAX ? c->q->as_of + 1 : UINT64_MAX, &then, err);
     if (rc == 0) /* after listing, since an erasure is recorded before it changes a key */
         rc = es_tombstones_of(c->a->db, r->stream, UINT64_MAX, &now, err);
     if (rc < 0 || now.closed)
         return rc;
-    uint64_t hidden = larger(then.deleted_before, then.archived_from);
+    uint64_t hidden = c->wants_hidden ? 0 : larger(then.deleted_before, then.archived_from);
     uint64_t first = larger(larger(r->first_version, c->q->from_version), hidden);
     if (c->needed && c->needed->first)
         first = larger(first, c->needed->first(c->needed->context, r->stream));
@@ -137,32 +194,89 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
         last = MIN(last, range.to);
     }
     c->a->db->borrowers++; /* now.erased points into the log */
-    bool is_missing = find_wanted(c, r, now.erased, &first, &last);
+    rc = handle_gaps(c, r, now.erased, first, last, err);
     c->a->db->borrowers--;
-    if (!is_missing)
-        return 0;
-    return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
-                          "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s%s", first, last,
-                          c->a->where, c->a->also_searched ? " or the other directories that were searched" : "");
+    return rc;
 }
 
-int es_archive_is_whole_within(esdb_archive *a, const struct esdb_query *q, es_versions_within within,
-                               const void *context, struct esdb_error *err) {
-    struct check c = {.a = a, .q = q, .within = within, .context = context};
+/* Returns 1 if versions are missing. Later removals than the listing may have archives that it lacks, so they do not count. */
+static int check_query(struct check c, struct esdb_error *err) {
     struct es_stream_filter streams;
-    uint64_t end = 0; /* later removals may have archives that are not listed yet */
-    int rc = esdb_end_position(a->db, &end, err);
-    if (rc < 0 || end == 0 || (rc = es_stream_filter_init(&streams, q, err)) < 0)
+    uint64_t end = c.catalog ? c.catalog->end : 0;
+    int rc = c.catalog ? 0 : esdb_end_position(c.a->db, &end, err);
+    if (rc < 0 || end == 0 || (rc = es_stream_filter_init(&streams, c.q, err)) < 0)
         return rc;
-    rc = es_removals_each(a->db, &streams, q, 0, q->as_of < end ? q->as_of : end - 1, check_removal, &c, err);
+    c.whole = c.q;
+    const uint64_t last = c.wants_later ? end - 1 : MIN(c.q->as_of, end - 1);
+    rc = es_removals_each(c.a->db, &streams, c.q, 0, last, check_removal, &c, err);
     es_stream_filter_release(&streams);
-    es_archive_catalog_release(&c.catalog);
+    es_archive_catalog_release(&c.listed);
     es_archive_notes_release(&c.notes);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }
 
+int es_archive_catalog_for(esdb_archive *a, const struct esdb_query *q, bool wants_hidden,
+                           struct es_archive_catalog *out, struct esdb_error *err) {
+    struct es_stream_filter streams;
+    struct es_archive_member *m;
+    uint64_t end = 0;
+    bool may_have_gap = true;
+    *out = (struct es_archive_catalog){0};
+    int rc = esdb_end_position(a->db, &end, err);
+    if (rc < 0 || (rc = es_stream_filter_init(&streams, q, err)) < 0)
+        return rc;
+    rc = es_archive_catalog_load(a, ES_LOCATION_CONFIGURED, &streams, out, err);
+    out->end = end;
+    for (size_t i = 0; rc == 0 && may_have_gap && (m = es_archive_member_at(a, i)); i++) {
+        struct filling f = {.member = m, .streams = &streams};
+        if (m->location->kind != ES_LOCATION_FORMER)
+            continue;
+        /* After a failure, gaps remain, which the read reports. */
+        (void)check_query((struct check){a, q, out, .wants_hidden = wants_hidden, .wants_later = true,
+                                         .trusts_keys = true, .filling = &f},
+                          NULL);
+        rc = es_archive_catalog_add(out, &f.taken, err);
+        may_have_gap = f.has_gap;
+        es_buffer_release(&f.taken);
+        es_archive_catalog_release(&f.offered);
+    }
+    es_stream_filter_release(&streams);
+    return rc;
+}
+
+/* What was archived after as_of may still be in the log, so esdb_past_is_whole_archived() judges whether it is missing. But that
+ * lists again, and would be content with an archive that came too late for the read. */
+static int check_late_arrivals(struct check c, struct esdb_error *err) {
+    struct esdb_error gap = {0};
+    struct esdb_query then = *c.q;
+    then.to_position = MIN(then.to_position, then.as_of);
+    c.q = &then;
+    c.wants_later = c.trusts_keys = true;
+    if (check_query(c, &gap) != 1)
+        return 0;
+    c.catalog = NULL;
+    if (check_query(c, NULL) == 1)
+        return 0;
+    es_pass_on(err, gap.code, &gap);
+    return 1;
+}
+
+int es_archive_catalog_is_whole(esdb_archive *a, const struct es_archive_catalog *catalog, const struct esdb_query *q,
+                                es_versions_within within, const void *context, struct esdb_error *err) {
+    const struct check c = {a, q, catalog, .within = within, .context = context};
+    const int rc = check_query(c, err);
+    return rc == 0 && q->as_of < UINT64_MAX ? check_late_arrivals(c, err) : rc;
+}
+
 int esdb_archive_is_whole(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err) {
-    return es_archive_is_whole_within(a, q, NULL, NULL, err);
+    return check_query((struct check){.a = a, .q = q}, err);
+}
+
+bool es_archive_lacks_keys(esdb_archive *a, const struct esdb_query *q, struct esdb_error *gap) {
+    struct esdb_query all;
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    return check_query((struct check){.a = a, .q = q ? q : &all, .trusts_keys = true}, gap) == 1;
 }
 
 static int is_archive_deleted(void *context, const struct es_removal *r, const struct esdb_query *range,
@@ -176,13 +290,13 @@ static int is_archive_deleted(void *context, const struct es_removal *r, const s
 
 int es_archive_check_deleted(esdb_archive *a, const struct esdb_query *q, const struct es_needed_versions *needed,
                              struct esdb_error *err) {
-    struct check c = {.a = a, .needed = needed};
+    struct check c = {.a = a, .whole = q, .has_notes = true, .needed = needed};
     struct es_range_check range = {
         .reason = ESDB_LACK_REMOVED, .is_archive_deleted = is_archive_deleted, .context = &c};
     int rc = es_archive_notes_load(a->db, &c.notes, err);
     if (rc == 0 && c.notes.deletions.len > 0)
         rc = es_range_check(a->db, q, &range, err);
-    es_archive_catalog_release(&c.catalog);
+    es_archive_catalog_release(&c.listed);
     es_archive_notes_release(&c.notes);
     return rc;
 }

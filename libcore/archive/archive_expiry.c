@@ -106,7 +106,7 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
     size_t count = 0;
     if (!a->own && !a->command && a->dir < 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
-    int rc = es_archive_check_vanished(a, err);
+    int rc = x->may_be_empty ? 0 : es_archive_check_vanished(a, err);
     if (rc == 0)
         rc = es_stream_filter_init(&streams, q, err);
     if (rc != 0)

@@ -17,6 +17,7 @@ struct es_expiry {
     /* Set by the caller; the rest begins as zeros. */
     esdb_archive *location;
     uint64_t before_us;
+    bool may_be_empty; /* other locations have the archives, so this one is not suspected of having lost them */
     void (*on_unread)(void *context, const char *key, const struct esdb_error *why); /* such an archive is kept */
     void *context;
 

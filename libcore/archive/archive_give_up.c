@@ -8,6 +8,7 @@
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/locations/archive_policy.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
@@ -168,14 +169,14 @@ static int give_up_versions(esdb *db, const struct es_audit_request *request, co
 
 /* Looks for the archives of a place in all others that an audit would open. */
 static int note_moves(esdb *db, const struct es_audit_request *request, const char *place, struct esdb_error *err) {
-    struct es_archive_policies policies = {0};
-    int rc = request->follows_policies ? es_archive_policies_load(db, &policies, err) : 0;
+    struct es_locations list = {0};
+    int rc = request->follows_policies ? es_locations_load(db, NULL, &list, err) : 0;
     for (size_t i = 0; rc == 0 && i < request->place_count; i++)
         rc = es_archive_note_move(db, place, request->places[i], err);
-    for (ES_EACH(es_archive_policy, p, policies.in_force))
-        if (rc == 0 && p->directory && es_archive_check_directory(db, p->directory, NULL) == 0)
-            rc = es_archive_note_move(db, place, p->directory, err);
-    es_archive_policies_release(&policies);
+    for (ES_EACH(es_location, l, list.all))
+        if (rc == 0 && l->kind != ES_LOCATION_OWN && es_archive_check_directory(db, l->where, NULL) == 0)
+            rc = es_archive_note_move(db, place, l->where, err);
+    es_locations_release(&list);
     return rc;
 }
 

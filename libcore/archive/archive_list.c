@@ -3,6 +3,7 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_catalog.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 
@@ -74,27 +75,30 @@ bool es_archive_is_known(esdb_archive *a) {
 }
 
 /* A location that the store does not archive to is visited for the archives of others, in order to restore them. */
-static bool hides_others(const esdb_archive *a) {
-    return es_archive_is_in_store(a) || es_archive_is_noted(a);
+static bool hides_others(esdb_archive *a) {
+    return a->is_only_configured || es_archive_is_known(a);
 }
 
 /* A command has to fetch a whole archive to show its manifest, so there a list trusts the keys of versions that the store
  * has removed. */
-static bool is_listed(esdb_archive *a, const struct es_archive_entry *e) {
+static bool is_listed(esdb_archive *a, const char *key, struct esdb_text stream, uint64_t to) {
     struct es_stream_tombstones tombstones;
-    if (a->command && es_tombstones_of(a->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, NULL) == 0 &&
-        e->to < tombstones.truncated_before)
+    if (a->command && es_tombstones_of(a->db, stream, UINT64_MAX, &tombstones, NULL) == 0 &&
+        to < tombstones.truncated_before)
         return true;
-    return !es_archive_is_foreign(a, e->key);
+    return !hides_others(a) || !es_archive_is_foreign(a, key);
 }
 
 int esdb_archive_exists(esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_entry e = {0};
     struct esdb_error why = {0};
-    const int rc = es_archive_find(a, key, &why);
+    int rc = es_archive_holder(a, key, &a, err);
+    if (rc < 0)
+        return rc;
+    rc = es_archive_find(a, key, &why);
     if (rc == ESDB_ENOTFOUND && es_archive_check_mounted(a, err) < 0)
         return ESDB_EUNAVAILABLE;
-    if (rc == 0 && es_archive_entry_parse(key, &e, NULL) == 0 && hides_others(a) && !is_listed(a, &e))
+    if (rc == 0 && es_archive_entry_parse(key, &e, NULL) == 0 && !is_listed(a, key, ES_ARCHIVE_STREAM(&e), e.to))
         return es_fail(err, ESDB_ENOTFOUND, "%s/%s: belongs to another store", a->where, key);
     return es_pass_on(err, rc, &why);
 }
@@ -103,25 +107,31 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
                       int (*fn)(void *context, const char *key, struct esdb_text stream_id, uint64_t from, uint64_t to),
                       void *context, struct esdb_error *err) {
     struct es_stream_filter filter = {0};
-    struct es_archive_entry *list = NULL;
-    size_t count = 0;
+    struct es_archive_catalog catalog = {0};
+    char previous[FMT_ARCHIVE_KEY_ROOM] = "";
     int rc = q ? es_stream_filter_init(&filter, q, err) : 0;
     if (rc == 0)
-        rc = es_archive_entries(a, q ? &filter : NULL, &list, &count, err);
-    if (rc == 0 && count == 0)
+        rc = es_archive_catalog_load(a, ES_LOCATION_FORMER, q ? &filter : NULL, &catalog, err);
+    if (rc == 0 && catalog.count == 0)
         rc = es_archive_check_mounted(a, err);
-    const bool only_own = count > 0 && hides_others(a);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        if (!only_own || is_listed(a, &list[i]))
-            rc = fn(context, list[i].key, ES_ARCHIVE_STREAM(&list[i]), list[i].from, list[i].to);
-    free(list);
+    for (size_t i = 0; rc == 0 && i < catalog.count; i++) {
+        const struct es_listed_archive *e = &catalog.archives[i];
+        char key[FMT_ARCHIVE_KEY_ROOM];
+        if (strcmp(es_listed_archive_key(e, key), previous) == 0 || !is_listed(e->location, key, e->stream, e->to))
+            continue;
+        es_listed_archive_key(e, previous);
+        rc = fn(context, key, e->stream, e->from, e->to);
+    }
+    es_archive_catalog_release(&catalog);
     es_stream_filter_release(&filter);
-    return rc == 0 && a->also_searched ? esdb_archive_list(a->also_searched, q, fn, context, err) : rc;
+    return rc;
 }
 
 int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_info *out, struct esdb_error *err) {
-    struct es_archive_manifest m;
-    int rc = es_archive_load(a, key, NULL, NULL, &m, err);
+    struct es_archive_manifest m = {0};
+    int rc = es_archive_holder(a, key, &a, err);
+    if (rc == 0)
+        rc = es_archive_load(a, key, NULL, NULL, &m, err);
     if (rc == 0)
         *out = (struct esdb_archive_info){.from = m.from,
                                           .to = m.to,

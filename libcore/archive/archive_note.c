@@ -1,6 +1,6 @@
 /* archive_note.c: records in the store where archives are kept, so that erasing can name the places that it does not
  * reach. Each place is one event in the system stream "$archives", whose id is derived from the place; the store's own
- * folder is not recorded. A recorded place is never opened or executed for that reason alone: otherwise, anyone who can
+ * folder is not recorded. A recorded command is never run for that reason alone: otherwise, anyone who can
  * write to the store could make other users run commands. The same stream records which archives were deleted on
  * purpose, and which places erasures have reached (archive_outdated.c). */
 #include <errno.h>
@@ -151,6 +151,7 @@ int es_archive_note(esdb_archive *a, struct esdb_error *err) {
         rc = es_fail(err, -ENOMEM, "%s", a->where);
     else if (strcmp(own, place) != 0 && fmt_utf8_valid(place, strlen(place), NULL))
         rc = append_place(a->db, place, err);
+    a->standing = ES_NOT_ASKED;
     free(own);
     free(place);
     return rc;

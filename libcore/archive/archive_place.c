@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 
 #include "libcore/archive/archive_index.h"
-#include "libcore/archive/archive_policy_places.h"
+#include "libcore/archive/archive_set.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -150,11 +150,10 @@ static int open_place(esdb_archive *a, bool make, struct esdb_error *err) {
 }
 
 int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out, struct esdb_error *err) {
-    static const struct es_location_search everywhere = {.takes_all = true, .is_for_any_query = true};
     if (flags & ESDB_SEARCH_ARCHIVES && (where || flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "ESDB_SEARCH_ARCHIVES is only for reading without a location");
     if (flags & ESDB_SEARCH_ARCHIVES)
-        return es_archive_open_for(db, &everywhere, out, NULL, err);
+        return es_archive_open_set(db, NULL, false, out, err);
     if (where && (!*where || strcmp(where, EXEC) == 0))
         return es_fail(err, ESDB_EUSAGE, "the archive location is empty");
     if (where && !fmt_begins(where, EXEC) && strstr(where, "://"))
@@ -197,6 +196,10 @@ bool es_archive_is_in_store(const esdb_archive *a) {
     return same;
 }
 
+bool es_archive_is_same(const esdb_archive *a, const esdb_archive *b) {
+    return a->dir >= 0 && b->dir >= 0 && is_same(a->dir, b->dir);
+}
+
 int es_archive_make(esdb_archive *a, struct esdb_error *err) {
     return a->command || a->dir >= 0 ? 0 : open_place(a, true, err);
 }
@@ -221,7 +224,7 @@ void esdb_archive_close(esdb_archive *a) {
         leave_list(a);
     es_archive_unlock(a);
     esdb_archive_close(a->companion);
-    esdb_archive_close(a->also_searched);
+    es_archive_set_free(a->set);
     es_tar_helper_release(&a->packer);
     es_tar_helper_release(&a->unpacker);
     es_buffer_release(&a->verdicts);

@@ -14,6 +14,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_erasure_records.h"
+#include "libcore/archive/archive_set.h"
 #include "libcore/base/each.h"
 #include "libcore/base/event_json.h"
 #include "libcore/index/segment_view.h"
@@ -550,7 +551,9 @@ int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb
     struct restoring r = {.archives = a, .db = to, .new_times = new_times, .lines = ES_SCRATCH_NONE};
     int rc = check_target(to, stream_id, err);
     if (rc == 0)
-        rc = es_archive_load(a, key, take, &r, &r.m, err);
+        rc = es_archive_holder(a, key, &r.archives, err);
+    if (rc == 0)
+        rc = es_archive_load(r.archives, key, take, &r, &r.m, err);
     if (rc == 0)
         rc = es_scratch_flush(&r.lines, err);
     if (rc == 0 && fmt_is_link_stream(ES_ARCHIVE_STREAM(&r.m)))

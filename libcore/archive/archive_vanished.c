@@ -91,7 +91,8 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err) {
 
 int es_archive_check_mounted(esdb_archive *a, struct esdb_error *err) {
     struct esdb_error why = {0};
-    if (a->command || es_known_place_check_mounted(a->db, a->where, "its archives", &why) != ESDB_EUNAVAILABLE)
+    if (a->set || a->command ||
+        es_known_place_check_mounted(a->db, a->where, "its archives", &why) != ESDB_EUNAVAILABLE)
         return 0;
     const bool is_known = names_own_folder(a) || es_archive_is_noted(a);
     return is_known && lacks_expected(a) ? es_pass_on(err, why.code, &why) : 0;

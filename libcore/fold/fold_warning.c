@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
@@ -65,13 +66,14 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
 /* ---- events that are missing ---- */
 
 /* A projection takes no range, and keeps its state unless it is told to start over. */
-static void advise_on_removal(const esdb_fold *f, const struct es_range_check *check, char advice[ADVICE_ROOM]) {
-    const bool is_own = check->found == ES_ARCHIVED_IN_STORE; /* the record does not name another location */
+static void advise_on_removal(const esdb_fold *f, esdb *db, const struct es_range_check *check,
+                              char advice[ADVICE_ROOM]) {
+    const bool is_searched = check->found != ES_ARCHIVED_ELSEWHERE || !es_locations_need_naming(db);
     char archive[104] = "";
     if (check->found != ES_NOT_ARCHIVED)
         snprintf(archive, sizeof archive, "%s--with-archive%s %sincludes archived events%s; ",
-                 f->is_projection ? "--change " : "", is_own ? "" : "=WHERE",
-                 f->is_projection ? "starts over and " : "", is_own ? "" : " from the location WHERE");
+                 f->is_projection ? "--change " : "", is_searched ? "" : "=WHERE",
+                 f->is_projection ? "starts over and " : "", is_searched ? "" : " from the location WHERE");
     snprintf(advice, ADVICE_ROOM, "%s%s--no-snapshot accepts the result without this warning", archive,
              f->is_projection ? "" : "--since selects a later range; ");
 }
@@ -83,7 +85,7 @@ static int warn_of_range(esdb_fold *f, esdb *db, const struct esdb_query *q, str
     const int rc = es_range_check(db, q, &check, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    advise_on_removal(f, &check, advice);
+    advise_on_removal(f, db, &check, advice);
     warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
     return 0;
 }
@@ -110,7 +112,7 @@ int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb
         f->archive.check_deleted(f->archive.source, &then, &(struct es_needed_versions){first_needed, f}, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    advise_on_removal(f, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
+    advise_on_removal(f, NULL, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
     warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
     return 0;
 }

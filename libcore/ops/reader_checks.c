@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/archive/archive.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
@@ -128,14 +129,14 @@ static bool narrow_to_limit(esdb *db, esdb_archive *archive, struct esdb_query *
     return found == q->limit;
 }
 
-static const char *advice_for(const struct esdb_query *q, struct es_read_purpose purpose,
+static const char *advice_for(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
                               const struct es_range_check *check) {
     if (purpose.decides)
         return "a decision may be wrong; if they do not matter, select other streams or a later range";
-    if (check->found == ES_ARCHIVED_IN_STORE)
-        return "--with-archive includes archived events; --since selects a later range";
-    if (check->found == ES_ARCHIVED_ELSEWHERE)
+    if (check->found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db))
         return "--with-archive=WHERE includes archived events from the location WHERE; --since selects a later range";
+    if (check->found != ES_NOT_ARCHIVED)
+        return "--with-archive includes archived events; --since selects a later range";
     if (es_union_log_time(q->match).at)
         return "their logged times are unknown; if they are too old to matter, add --no-warn removed-events";
     return "--since selects a later range";
@@ -165,7 +166,7 @@ static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_pu
         rc = purpose.only_counts ? 0 : check_range(db, &covered, purpose.archive, &check, &why);
     }
     if (rc == ESDB_EINCOMPLETE)
-        es_warn(w, "%s (%s)", why.text, advice_for(q, purpose, &check));
+        es_warn(w, "%s (%s)", why.text, advice_for(db, q, purpose, &check));
     else if (rc != 0)
         es_warn(w, "cannot tell whether events were removed: %s", why.text);
     return rc != 0;
@@ -181,5 +182,5 @@ void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
 
     if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE && check.found != ES_NOT_ARCHIVED)
         es_hint("older events were archived; --with-archive%s includes them",
-                check.found == ES_ARCHIVED_ELSEWHERE ? "=WHERE" : "");
+                check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
 }

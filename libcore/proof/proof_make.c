@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_check.h"
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
@@ -279,19 +279,27 @@ static int take_salt(void *context, const struct esdb_event *e, struct esdb_text
     return es_digest(&f->preimage, e, f->manifest.salt, &f->entry);
 }
 
-static int find_salt(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
-    struct found *f = context;
-    enum es_archive_owner owner;
-    if (!fmt_text_is(stream, f->stream) || f->version < from || f->version > to)
-        return 0;
-    int rc = es_archive_load_own(f->archives, key, take_salt, f, &f->manifest, &owner, f->err);
-    es_archive_manifest_release(&f->manifest);
+static int find_salt(const struct esdb_query *q, struct found *f) {
+    struct es_archive_catalog catalog;
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    int rc = es_archive_catalog_for(f->archives, q, false, &catalog, f->err);
+    for (size_t i = 0; rc == 0 && i < catalog.count; i++) {
+        const struct es_listed_archive *a = &catalog.archives[i];
+        enum es_archive_owner owner;
+        if (!fmt_text_is(a->stream, f->stream) || f->version < a->from || f->version > a->to)
+            continue;
+        rc =
+            es_archive_load_own(a->location, es_listed_archive_key(a, key), take_salt, f, &f->manifest, &owner, f->err);
+        es_archive_manifest_release(&f->manifest);
+    }
+    es_archive_catalog_release(&catalog);
     return rc;
 }
 
 /* The cursor decides what may be shown. It gives no salt, so the event's archive is then read again for that. */
 static int find_in_archives(struct esdb_query q, struct found *f) {
     esdb_archive_cursor *c = NULL;
+    char searched[ES_SEARCHED_ROOM];
     q.flags |= ESDB_AS_SHOWN;
     int rc = esdb_archive_cursor_open(f->archives, &q, &c, f->err);
     while (rc == 0) {
@@ -304,8 +312,9 @@ static int find_in_archives(struct esdb_query q, struct found *f) {
     if (rc < 0)
         return rc;
     if (!f->has_event)
-        return es_fail(f->err, ESDB_ENOTFOUND, "no such event in %s or %s", f->archives->db->path, f->archives->where);
-    return esdb_archive_list(f->archives, NULL, find_salt, f, f->err);
+        return es_fail(f->err, ESDB_ENOTFOUND, "no such event in %s or %s", f->archives->db->path,
+                       es_archive_searched(f->archives, searched));
+    return find_salt(&q, f);
 }
 
 /* Completes an inclusion proof that has its checkpoint, and leaves the proof's extra data in f. */

@@ -17,7 +17,7 @@
 #include <stdlib.h>
 
 #include "format/checksum.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_catalog.h"
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
 #include "libcore/os/c_locale.h"
@@ -58,7 +58,7 @@ struct audit {
     struct es_tree *tree;
     struct es_ledger ledger;
 
-    struct es_archive_entry *archives;
+    struct es_pool keys;
     struct es_archive_manifest manifest; /* of the archive that is being read */
     const char *key;                     /* likewise */
     struct es_buffer archived;           /* struct archived, by position */
@@ -233,24 +233,24 @@ static int take_archived(void *context, const struct esdb_event *e, struct esdb_
 }
 
 /* Only an erasure may take a version out of an archive. Reports the first of from .. end - 1 that was not erased. */
-static void check_gap(struct audit *a, const struct es_archive_entry *archive, uint64_t from, uint64_t end) {
+static void check_gap(struct audit *a, const struct es_listed_archive *archive, uint64_t from, uint64_t end) {
     const struct es_tombstones *tombstones = a->ledger.tombstones;
     for (uint64_t version = from; version < end; version++) {
-        if (tombstones && es_tombstones_erased(tombstones, ES_ARCHIVE_STREAM(archive), version))
+        if (tombstones && es_tombstones_erased(tombstones, archive->stream, version))
             continue;
         if (es_archive_has_erased(&a->manifest, version))
             report(a, UNVERIFIABLE,
                    "%s: says that version %" PRIu64 " was erased, which only a newer copy of the store can confirm",
-                   archive->key, version);
+                   a->key, version);
         else
-            report(a, TAMPERED, "%s: lacks version %" PRIu64 ", which was not erased", archive->key, version);
+            report(a, TAMPERED, "%s: lacks version %" PRIu64 ", which was not erased", a->key, version);
         return;
     }
 }
 
 /* Checks the archive whose events begin at `first` in a->archived for gaps, and drops those that are not of this history.
  * From an archive of another history, readers get only what precedes the fork. */
-static void sift_archive(struct audit *a, const struct es_archive_entry *archive, size_t first, bool is_own) {
+static void sift_archive(struct audit *a, const struct es_listed_archive *archive, size_t first, bool is_own) {
     const uint64_t end = is_own ? a->end : es_archive_common_end(a->db, &a->manifest);
     size_t kept = first;
     while (kept < archived_count(a) && archived_at(a, kept)->position < end)
@@ -261,16 +261,21 @@ static void sift_archive(struct audit *a, const struct es_archive_entry *archive
         check_gap(a, archive, expected, archived_at(a, i)->entry.version);
     }
     if (kept < archived_count(a))
-        report(a, NOTE, "%s: has events that are not of this history, and were not checked", archive->key);
+        report(a, NOTE, "%s: has events that are not of this history, and were not checked", a->key);
     a->archived.len = kept * sizeof(struct archived);
 }
 
-static int read_archive(struct audit *a, const struct es_archive_entry *archive) {
+static int read_archive(struct audit *a, const struct es_listed_archive *archive) {
     const size_t first = archived_count(a);
     enum es_archive_owner owner;
     struct esdb_error why = {0};
-    a->key = archive->key;
-    int rc = es_archive_load_own(a->options->archives, a->key, take_archived, a, &a->manifest, &owner, &why);
+    char room[FMT_ARCHIVE_KEY_ROOM];
+    es_listed_archive_key(archive, room);
+    struct esdb_text key = {room, strlen(room) + 1};
+    if (es_pool_keep(&a->keys, &key) < 0)
+        return -ENOMEM;
+    a->key = key.at;
+    int rc = es_archive_load_own(archive->location, a->key, take_archived, a, &a->manifest, &owner, &why);
     if (rc == 0)
         sift_archive(a, archive, first, owner == ES_ARCHIVE_OWN);
     es_archive_manifest_release(&a->manifest);
@@ -282,10 +287,11 @@ static int read_archive(struct audit *a, const struct es_archive_entry *archive)
 }
 
 static int read_archives(struct audit *a) {
-    size_t count = 0;
-    int rc = es_archive_entries(a->options->archives, NULL, &a->archives, &count, a->err);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = read_archive(a, &a->archives[i]);
+    struct es_archive_catalog catalog;
+    int rc = es_archive_catalog_load(a->options->archives, ES_LOCATION_FORMER, NULL, &catalog, a->err);
+    for (size_t i = 0; rc == 0 && i < catalog.count; i++)
+        rc = read_archive(a, &catalog.archives[i]);
+    es_archive_catalog_release(&catalog);
     if (archived_count(a) > 0)
         qsort(a->archived.at, archived_count(a), sizeof(struct archived), es_by_number);
     return rc;
@@ -598,7 +604,7 @@ int es_proofs_verify(esdb *db, const struct es_audit *options, struct es_buffer 
     es_preimages_release(&a.scratch);
     es_buffer_release(&a.archived);
     es_buffer_release(&a.members);
-    free(a.archives);
+    es_pool_release(&a.keys);
     free(a.checkpoints);
     return rc;
 }

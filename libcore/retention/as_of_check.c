@@ -7,7 +7,7 @@
 
 #include "format/system_streams.h"
 #include "format/tombstone_record.h"
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_check.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/segment_view.h"
@@ -23,9 +23,8 @@ struct past {
     const struct esdb_query *q;
     struct es_stream_filter filter;
     struct es_tombstones *then, *now;
-    esdb_archive *place;
-    struct es_archive_entry *archived; /* owned; by stream and version */
-    size_t archived_count;
+    esdb_archive *place; /* may be NULL */
+    struct es_archive_catalog archived;
     const esdb_fold *fold; /* what its snapshots cover is not needed; may be NULL */
     bool but_erased;       /* ignore erased events */
 };
@@ -107,10 +106,11 @@ static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64
 
 /* Returns whether archives contain all versions from .. before - 1, according to their keys. */
 static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t from, uint64_t before) {
-    for (size_t i = 0; i < p->archived_count && from < before; i++) {
-        const struct es_archive_entry *a = &p->archived[i];
-        if (fmt_text_equal(ES_ARCHIVE_STREAM(a), stream) && a->from <= from && a->to >= from &&
-            !es_archive_is_foreign(p->place, a->key))
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    for (size_t i = 0; i < p->archived.count && from < before; i++) {
+        const struct es_listed_archive *a = &p->archived.archives[i];
+        if (fmt_text_equal(a->stream, stream) && a->from <= from && a->to >= from &&
+            !es_archive_is_foreign(a->location, es_listed_archive_key(a, key)))
             from = not_erased(p, stream, a->to + 1);
     }
     return from >= before;
@@ -165,6 +165,14 @@ static int tell(struct esdb_error *err, const char *what, struct esdb_text strea
     return 1;
 }
 
+static int tell_removed(const struct past *p, struct esdb_text stream, struct esdb_error *err) {
+    char searched[ES_SEARCHED_ROOM], what[sizeof err->text];
+    const bool has_several = p->place && p->place->set;
+    snprintf(what, sizeof what, ": some events of that time have since been removed%s%.400s",
+             has_several ? ", and are not in " : "", has_several ? es_archive_searched(p->place, searched) : "");
+    return tell(err, what, stream);
+}
+
 /* Finds the first stream with missing events. Returns 1 if there is one. */
 static int look(const struct past *p, struct esdb_error *err) {
     struct es_stream_filter filter = p->filter; /* only its cache changes */
@@ -183,7 +191,7 @@ static int look(const struct past *p, struct esdb_error *err) {
         if (es_stream_filter_wants(&filter, stream))
             rc = stream_lacks(p, stream, &lacks, err);
         if (rc == 0 && lacks)
-            return tell(err, ": some events of that time have since been removed", stream);
+            return tell_removed(p, stream, err);
     }
     return rc;
 }
@@ -258,6 +266,9 @@ static int look_at_links(struct past *p, struct esdb_error *err) {
 static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const struct esdb_query *q, bool but_erased,
                     struct esdb_error *err) {
     struct past p = {.db = db, .q = q, .place = a, .fold = fold, .but_erased = but_erased};
+    struct esdb_query any_time = *q; /* the check goes by versions alone */
+    any_time.from_position = any_time.since_us = 0;
+    any_time.to_position = any_time.until_us = UINT64_MAX;
     bool compacted = true; /* erased events are missing even before they are compacted */
     if (q->as_of == UINT64_MAX)
         return 0;
@@ -271,12 +282,12 @@ static int is_whole(esdb *db, esdb_archive *a, const esdb_fold *fold, const stru
     if (rc == 0)
         rc = es_tombstones_open(db, q->as_of + 1, &p.then, err);
     if (rc == 0 && a)
-        rc = es_archive_entries(a, NULL, &p.archived, &p.archived_count, err);
+        rc = es_archive_catalog_for(a, &any_time, false, &p.archived, err);
     if (rc == 0)
         rc = look(&p, err);
     if (rc == 0 && !but_erased && es_tombstones_have_erasures(p.now))
         rc = look_at_links(&p, err);
-    free(p.archived);
+    es_archive_catalog_release(&p.archived);
     es_tombstones_close(p.then);
     es_tombstones_close(p.now);
     es_stream_filter_release(&p.filter);

@@ -249,10 +249,10 @@ ledger() {
 
 # ---- advice ----
 
-@test "the advice of a sum's warning asks for the location of archives outside the store" {
+@test "the advice of a sum's warning needs no location for a directory outside the store" {
     ledger --archive=cold
-    warns 5 '\(--with-archive=WHERE includes' esdb-fold account-a --sum .data.n
-    answers 15 esdb-fold account-a --sum .data.n --with-archive=cold
+    warns 5 '\(--with-archive includes' esdb-fold account-a --sum .data.n
+    answers 15 esdb-fold account-a --sum .data.n --with-archive
 }
 
 @test "the advice of a new projection's warning gives the whole sum" {

@@ -209,36 +209,6 @@ secrets_in() {
     assert_archives old/a/0-5.archive
 }
 
-@test "a reader of streams in two locations gets both, and a list says what it leaves out" {
-    ten a b
-    esdb-stream set --max-count 1 --archive=old a
-    esdb-stream set --max-count 1 --archive b
-    esdb-scavenge -q
-    assert_count 10 --with-archive a
-    assert_count 10 --with-archive b
-    assert_count 20 --with-archive a b
-    run -0 esdb-archive read --all --count
-    assert_output 18
-    run -0 esdb-archive list
-    assert_output --regexp 'store/archive are left out.*\[missing-archives\]'
-    silently esdb-archive verify -q
-    echo damage >old/a/0-8.archive
-    run -5 esdb-archive verify -q
-}
-
-@test "a reader is told of archives in a former directory" {
-    ten a
-    esdb-stream set --max-count 5 --archive=old a
-    esdb-scavenge -q
-    esdb-stream set --max-count 1 --archive=other a
-    esdb-scavenge -q
-    run -9 esdb-read --with-archive a
-    run -0 esdb-archive read a --count
-    assert_output --regexp 'a: versions 0..4 were archived, but are not in .*/other; name a location with --archive'
-    run -0 esdb-archive read a --count --archive old
-    assert_output 5
-}
-
 @test "no request can set an archive policy, but a scavenge by address obeys it" {
     ten a b
     esdb-stream set --max-count 5 --archive=old a

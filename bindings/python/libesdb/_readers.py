@@ -451,7 +451,7 @@ class Reader(Source):
 
 
 def open_archives(db: c_void_p, where: bytes | None, out: c_void_p) -> None:
-    """Without a location, opens the store's own directory and those of its archive policies."""
+    """Without a location, opens all directories in which the store has archives."""
     call(c.archive_open, db, where, c.SEARCH_ARCHIVES if where is None else c.READ, out)
 
 
@@ -468,6 +468,10 @@ class ArchiveReader(Reader):
     @property
     def bookmark(self) -> str:
         raise UsageError("reading with an archive has no bookmark")
+
+    def _deadline(self) -> float:
+        """A timeout of 0 asks not to wait for events. The cursor pauses after each archive, but that is no waiting."""
+        return math.inf if self.timeout == 0 else super()._deadline()
 
     def _open(self) -> None:
         super()._open()

@@ -141,7 +141,7 @@ def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
 
 
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
-    """None stands for the store's own directory and those of its archive policies."""
+    """None stands for all directories in which the store has archives."""
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
 
 
@@ -393,8 +393,8 @@ class Store:
     ) -> Reader:
         """Iterates over the selected events in the order of the log, from its start or `after` a bookmark.
 
-        `archive` adds archived events. True searches the store's own archive directory and those that
-        `esdb-stream set --archive` names. A location searches only that location.
+        `archive` adds archived events. True searches the store's own archive directory, those of its policies,
+        and the others to which it has archived. A location searches only that location.
         If finding an event takes more than `timeout` seconds, the reader raises Timeout."""
         if archive and after is not None:
             raise UsageError("reading with an archive cannot begin at a bookmark")

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_check.h"
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_links.h"
@@ -126,7 +127,7 @@ static int list_archives(struct es_archive_merge *m, const struct esdb_query *q,
     int rc = es_stream_filter_init(&selected, q, err);
     if (rc < 0)
         return rc;
-    rc = es_archive_catalog_load(m->location, &selected, &m->catalog, err);
+    rc = es_archive_catalog_for(m->location, q, !(q->flags & ESDB_AS_SHOWN), &m->catalog, err);
     if (rc == 0)
         rc = plan_streams(m, &selected, err);
     es_stream_filter_release(&selected);
@@ -531,5 +532,15 @@ static struct es_version_range range_of(const void *merge, struct esdb_text stre
 }
 
 int es_archive_merge_is_whole(const struct es_archive_merge *m, const struct esdb_query *q, struct esdb_error *err) {
-    return es_archive_is_whole_within(m->location, q, range_of, m, err);
+    struct es_archive_catalog read = {.end = m->catalog.end};
+    struct es_buffer remaining = {0};
+    for (size_t i = 0; i < m->catalog.count; i++) /* some may have disappeared, or got other keys */
+        if (!m->archives[i].is_gone)
+            es_buffer_add(&remaining, &m->archives[i].listed, sizeof m->archives[i].listed);
+    int rc = es_archive_catalog_add(&read, &remaining, err);
+    es_buffer_release(&remaining);
+    if (rc == 0)
+        rc = es_archive_catalog_is_whole(m->location, &read, q, range_of, m, err);
+    es_archive_catalog_release(&read);
+    return rc;
 }

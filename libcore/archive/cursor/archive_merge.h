@@ -34,7 +34,7 @@ bool es_archive_merge_bound(const struct es_archive_merge *m, uint64_t *position
 /* Returns what was prepared for the latest event, if that is `e`. */
 struct esdb_text es_archive_merge_prepared(const struct es_archive_merge *m, const struct esdb_event *e);
 
-/* esdb_archive_is_whole(), without the versions that the merge has found to be outside the query. */
+/* esdb_archive_is_whole() for the archives that the merge has listed, without the versions that it has found to be outside the query. */
 int es_archive_merge_is_whole(const struct es_archive_merge *m, const struct esdb_query *q, struct esdb_error *err);
 
 #endif

@@ -267,7 +267,7 @@ int es_archived_stream_find_again(struct es_archived_stream *s, struct es_stream
     int rc = es_stream_filter_init(&only, &q, err);
     if (rc < 0)
         return rc;
-    rc = es_archive_catalog_load(a->listed.location, &only, &now, err);
+    rc = es_archive_catalog_load(a->listed.location, ES_LOCATION_FORMER, &only, &now, err);
     a->is_gone = true;
     for (size_t i = 0; rc == 0 && a->is_gone && i < now.count; i++) {
         const struct es_listed_archive *other = &now.archives[i];

@@ -1,0 +1,247 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154 # run sets stderr
+# Every action finds the archives in every kind of location, or names the location that it has left out.
+load ../lib/load
+load ../lib/http
+load ../lib/pages
+
+PATH=$BATS_TEST_DIRNAME/../python/bin:$PATH
+
+setup() {
+    esdb_setup
+    here=$(pwd -P)
+    cat >keep <<'END'
+#!/bin/sh
+touch "$1/../ran"
+cd "$1" || exit 2
+case $2 in
+put) mkdir -p a && cat >"$3" ;;
+get) [ -e "$3" ] || exit 4; cat "$3" ;;
+list) find . -type f -printf '%P\n' ;;
+exists) [ -e "$3" ] ;;
+delete) rm "$3" ;;
+esac
+END
+    chmod +x keep
+}
+
+# arrange KIND...: enters a new directory with a store of five events. Each location gets an archive of two, whose key is in $keys.
+arrange() {
+    local kind where before=0
+    cd "$(mktemp -d "$here/XXX")" || return
+    export ESDB_STORE=$PWD/store ESDB_CONFIG=$PWD/config
+    keys=()
+    touch config
+    mkdir policy configured former command
+    esdb-init --segment-size 256K >/dev/null
+    esdb-proof start
+    seq 0 4 | esdb-append -q --lines -t Line a
+    for kind; do
+        case $kind in
+        own) where=store/archive ;;
+        command) where="exec:$here/keep $PWD/command" ;;
+        *) where=$kind ;;
+        esac
+        keys+=("a/$before-$((before + 1)).archive")
+        before=$((before + 2))
+        esdb-scavenge -q --archive="$where" --before-version "$before" --no-require-snapshot a
+    done
+    [[ $* != *policy* ]] || esdb-stream set --archive=policy a
+    [[ $* != *configured* ]] || echo "defaults: {retention: {archive: $PWD/configured}}" >config
+    # An erasure rewrites the log, so that even a read of the past needs the archives.
+    echo '{"event_id":"x","event_type":"T","data":0}' | esdb-append -q b
+    esdb-scavenge -q --erase x 2>/dev/null || [ $? = 9 ]
+    ln -s store/archive own
+    rm -f ran
+}
+
+# What prints 5, or else exits with that status and names the command.
+READERS='9 esdb-read --with-archive a --count
+9 esdb-fold --with-archive a --init 0 --reduce .+1
+9 esdb-read --with-archive a --count --as-of pos:$last
+9 esdb-read -S $URL --with-archive a --count
+1 python3 -c "$PYTHON"'
+# shellcheck disable=SC2034 # READERS uses it
+PYTHON='import libesdb
+store = libesdb.Store("store")
+assert len(list(store.read("a", archive=True, timeout=0))) == 5
+print(len(store.load_aggregate("a", archive=True).events))'
+
+check_readers() {
+    local failure reader last
+    last=$(esdb-read a --versions 4 --jq .position)
+    start_server
+    while read -r failure reader; do
+        echo "$reader, where last=$last"
+        if [[ $* == *command* ]]; then
+            run "-$failure" eval "$reader"
+            assert_output --regexp 'not searched: (exec:|a command)'
+            [[ $reader != *URL* ]] || refute_output --partial exec:
+        else
+            run -0 eval "$reader"
+            assert_output --regexp '^5$|"state":5'
+        fi
+    done <<<"$READERS"
+    stop_server
+}
+
+# check_key KIND KEY
+check_key() {
+    local action position=$((${2:2:1} + $(esdb-read a --versions 4 --jq .position) - 4))
+    for action in "archive exists $2" "archive verify $2" "archive read a --exit-status --versions ${2:2:1}" \
+        "proof prove pos:$position" "archive restore --new-times --into from-$1 $2"; do
+        if [ "$1" = command ]; then
+            run -4 eval "esdb-$action"
+            assert_output --partial 'not searched: exec:'
+        else
+            run -0 eval "esdb-$action"
+        fi
+    done
+}
+
+# check_reports KIND KEY
+check_reports() {
+    if [ "$1" = command ]; then
+        for report in list verify proof doctor stat; do grep -qF "keep $PWD/command" "$report"; done
+        return
+    fi
+    grep -qF "$2" list
+    grep -qF "$2" verify
+    grep -qF "a ${2:2:1}..${2:4:1} (0 hidden, 2 removed, 2 archived)" proof
+    [ "$1" = own ] || grep -qF "{\"where\":\"$PWD/$1\",\"kind\":\"$1\"}" stat
+    [ "$1" = own ] || grep -qE "1 archive \([0-9.]+ .*\) in $PWD/$1, which no backup includes" doctor
+}
+
+# check_expired KIND KEY: the file `person` has the messages of delete --before.
+check_expired() {
+    if [[ $1 == own || $1 == policy ]]; then
+        assert_not_exists "$1/$2"
+        return
+    fi
+    grep -qF "$PWD/$1" person
+    run -4 esdb-archive delete "$2"
+    assert_output --partial "$PWD/$1"
+    assert_exists "$1/$2"
+}
+
+check_kinds() {
+    local i kinds=("$@")
+    echo "locations: $*"
+    arrange "$@"
+    esdb-token keygen key >signer
+    esdb-proof checkpoint --key key >signed
+    check_readers "$@"
+    esdb-archive list >list 2>&1
+    esdb-archive verify >verify 2>&1
+    esdb-proof verify --signer signer signed >proof
+    esdb-stat --json >stat
+    run esdb-doctor --json
+    echo "$output" >doctor
+    for i in "${!kinds[@]}"; do
+        check_reports "${kinds[i]}" "${keys[i]}"
+        check_key "${kinds[i]}" "${keys[i]}"
+    done
+    run -0 esdb-archive delete -q --before now a
+    if [[ $* == *configured* ]]; then assert_output --partial "--archive=$PWD/configured"; else assert_output ''; fi
+    as_if_watched esdb-archive delete --before now a 2>person
+    for i in "${!kinds[@]}"; do check_expired "${kinds[i]}" "${keys[i]}"; done
+    assert_not_exists ran
+}
+
+@test "each action finds each kind of location, alone and in pairs, and deletes only from the store and its policies" {
+    set -- own policy configured former command
+    for first; do
+        shift
+        check_kinds "$first"
+        for second; do check_kinds "$first" "$second"; done
+    done
+}
+
+@test "a location that is gone fails only the reads that need it" {
+    arrange former policy
+    mv former away
+    run -0 esdb-read --with-archive a --versions 2.. --count --strict
+    assert_output 3
+    run -9 esdb-read --with-archive a
+    assert_output --partial "not searched: $PWD/former: no such"
+    run -0 esdb-verify -q
+    mkdir former # an empty mount point
+    run -0 esdb-verify -q
+    run -9 esdb-read --with-archive=policy a
+    assert_output --partial "not searched: $PWD/former"
+}
+
+@test "a second copy in a former directory is verified, but is neither read nor listed" {
+    arrange former policy
+    echo damage >former/a/2-3.archive
+    run -0 esdb-read --with-archive a --count
+    assert_output 5
+    run -0 esdb-archive list
+    assert_equal "$(jq -r .key <<<"$output" | xargs)" "${keys[*]}"
+    run -5 esdb-archive verify -q
+    run -5 esdb-verify -q
+}
+
+@test "a former directory is not read once it was given up" {
+    arrange former
+    mv former away
+    esdb-archive delete --lost --archive former
+    mv away former
+    assert_prints_nothing esdb-archive list
+}
+
+@test "a former directory of another user is not read" {
+    needs_root
+    arrange former
+    chown nobody former
+    run -9 esdb-read --with-archive a
+    assert_output --partial "former: does not belong to the store's owner"
+}
+
+@test "a read by address finds a configured directory that the store has not recorded" {
+    arrange own
+    mv own/a configured
+    echo "defaults: {retention: {archive: $PWD/configured}}" >config
+    start_server
+    run -0 esdb-read -S "$URL" --with-archive a --count
+    assert_output 5
+}
+
+@test "delete removes one of two copies, and names the other" {
+    arrange own policy
+    cp own/a/0-1.archive policy/a
+    run -0 esdb-archive delete a/0-1.archive
+    assert_output --partial "a copy remains in $PWD/policy"
+    assert_not_exists own/a/0-1.archive
+}
+
+@test "advice asks for a location only if that is a command" {
+    arrange policy
+    run -9 esdb-read a --count --strict
+    assert_output --partial '--with-archive includes'
+    arrange command
+    run -9 esdb-read a --count --strict
+    assert_output --partial '--with-archive=WHERE includes'
+}
+
+# read_around COMMAND [AS_OF]: runs it after the first event of a read, and prints how many follow.
+read_around() {
+    python3 -c 'import libesdb, subprocess, sys
+events = libesdb.Store("store").read(libesdb.Query("a", as_of=int(sys.argv[2])) if sys.argv[2:] else "a", archive=True)
+next(events)
+subprocess.run(sys.argv[1], shell=True, check=True)
+print(len(list(events)))' "$@"
+}
+
+@test "a read is judged by the archives that it listed when it began" {
+    arrange policy policy
+    mv policy/a/2-3.archive .
+    run -1 read_around 'mv 2-3.archive policy/a'
+    assert_output --partial 'versions 2..3 were archived, but are not in'
+    mv policy/a/2-3.archive .
+    run -1 read_around 'mv 2-3.archive policy/a' "$(esdb-read a --jq .position)"
+    assert_output --partial 'versions 2..3 were archived, but are not in'
+    arrange
+    run -0 read_around 'esdb-scavenge -q --archive --before-version 1 --no-require-snapshot a'
+    assert_output 4
+}
