@@ -121,8 +121,8 @@ assert_restores() {
     scavenge
 
     scavenge --archive=cold --keep 5 a
-    run -0 esdb-verify
-    assert_output --partial 'not checked'
+    run -0 esdb-archive verify
+    assert_output --partial a/20-23.archive
     rm -r cold/a
     esdb-archive delete --lost a/20-29.archive
     esdb-archive verify --archive cold

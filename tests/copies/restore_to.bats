@@ -162,7 +162,7 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     remove --archive=far --keep 1 a
     restore 0 --to "$point" s
     assert_shows a '1 2' --with-archive=far
-    run -9 esdb-read a --with-archive
+    assert_shows a '1 2' --with-archive
     run -9 esdb-scavenge -q --erase a-2
     assert_output --partial far
 }

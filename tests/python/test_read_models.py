@@ -168,7 +168,9 @@ def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
         store.append('order-1', NewEvent('Scanned'))
         tool(store, 'esdb-stream truncate --before 1 order-1')
     else:
-        remove(store, 'order-1', {'never archived': '', 'elsewhere': f'--archive={tmp_path}'}.get(loss, '--archive'))
+        remove(store, 'order-1', {'never archived': '', 'elsewhere': f'--archive={tmp_path}/old'}.get(loss, '--archive'))
+    if loss == 'elsewhere':
+        shutil.move(tmp_path / 'old/order-1', tmp_path)
     if loss == 'deleted':
         tool(store, 'esdb-archive delete -q --before 2200-01-01 order-1')
     if loss == 'missing':

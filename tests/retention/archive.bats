@@ -696,7 +696,7 @@ SCRIPT
     esdb-stream delete --hard --confirm walrus walrus
     run_split esdb-scavenge -q
     assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)"
-    assert_equal "$(keys | tr '\n' ' ')" 'a/0-1.archive '
+    assert_equal "$(keys --archive "$ESDB_STORE/archive" | tr '\n' ' ')" 'a/0-1.archive '
     assert_exists store/archive/walrus/0-3.archive
     assert_exists away/walrus/2-2.archive
     run -9 esdb-scavenge -q # until it has been examined
@@ -734,8 +734,8 @@ SCRIPT
 esdb-scavenge: the erasure is unfinished until esdb-scavenge has been run with each such --archive"
     assert_equal "$(esdb-read --all --system | grep -c '"event_type":"$archive-place"')" 1
     # the store's own folder is looked at in any case
-    esdb-scavenge -q --archive=away --erase "$(esdb-archive read a | jq -r .event_id)"
-    assert_prints_nothing keys
+    esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive store/archive a | jq -r .event_id)"
+    assert_prints_nothing keys --archive store/archive
     run -4 esdb-scavenge -q --archive=store/archive --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
     assert_output --partial 'not examined: archives in'
     run_split esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"

@@ -56,6 +56,7 @@ arrange() {
 }
 
 # What prints 5, or else exits with that status and names the command.
+# shellcheck disable=SC2016 # they are evaluated later
 READERS='9 esdb-read --with-archive a --count
 9 esdb-fold --with-archive a --init 0 --reduce .+1
 9 esdb-read --with-archive a --count --as-of pos:$last
@@ -102,11 +103,11 @@ check_key() {
 # check_reports KIND KEY
 check_reports() {
     if [ "$1" = command ]; then
-        for report in list verify proof doctor stat; do grep -qF "keep $PWD/command" "$report"; done
+        for report in listed verified proof doctor stat; do grep -qF "keep $PWD/command" "$report"; done
         return
     fi
-    grep -qF "$2" list
-    grep -qF "$2" verify
+    grep -qF "$2" listed
+    grep -qF "$2" verified
     grep -qF "a ${2:2:1}..${2:4:1} (0 hidden, 2 removed, 2 archived)" proof
     [ "$1" = own ] || grep -qF "{\"where\":\"$PWD/$1\",\"kind\":\"$1\"}" stat
     [ "$1" = own ] || grep -qE "1 archive \([0-9.]+ .*\) in $PWD/$1, which no backup includes" doctor
@@ -131,8 +132,8 @@ check_kinds() {
     esdb-token keygen key >signer
     esdb-proof checkpoint --key key >signed
     check_readers "$@"
-    esdb-archive list >list 2>&1
-    esdb-archive verify >verify 2>&1
+    esdb-archive list >listed 2>&1
+    esdb-archive verify >verified 2>&1
     esdb-proof verify --signer signer signed >proof
     esdb-stat --json >stat
     run esdb-doctor --json

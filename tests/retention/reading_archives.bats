@@ -135,7 +135,8 @@ begin_read() {
 @test "the configured directory is searched, together with the store's own" {
     events 10 a | esdb-append -q
     scavenge --archive --before-version 3 a
-    scavenge --archive="$PWD/old" --before-version 8 a
+    scavenge --archive="$PWD/first" --before-version 8 a
+    mv first old
     run_split esdb-archive read a --count
     assert_equal "$output" 3
     assert_regex "$stderr" 'versions 3..7 were archived, but are not in .*missing-archives'

@@ -190,12 +190,12 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     finds links ok --max-wait 0
 }
 
-@test "a place of archives is opened, and appears in a command, only if it is named" {
+@test "a place of archives appears in a command only if it is named" {
     several_segments
     id=$(esdb-read a -r -n 1 | jq -r .event_id)
     archive 10 --archive=outside
     run -9 esdb-scavenge --erase "$id"
-    finds archives note
+    finds archives ok
     finds erasures warning
     assert_equal "$(jq .command finding)" null
     finds erasures warning --archive outside
