@@ -482,6 +482,7 @@ int main(int argc, char **argv) {
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);
+    cmd_warn_of_whole_selection(db, &q, a.archive);
     esdb_archive_close(a.archive);
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
     if (status != ES_EXIT_DAMAGED && past == 0 && !a.any && !cmd_link_selected() &&

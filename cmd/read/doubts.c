@@ -126,6 +126,14 @@ static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t coun
         es_hint_at_archives(db, q);
 }
 
+void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_archive *archive) {
+    struct esdb_query whole = *q;
+
+    whole.limit = UINT64_MAX;
+    if (q->limit == 0 && cmd_client_variable("ROUTE") && cmd_client_variable("WATCHED"))
+        es_warn_of_missing_events(db, &whole, (struct es_read_purpose){.archive = archive});
+}
+
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
     if (!es_is_watched())
         return;

@@ -4,6 +4,7 @@
 #define ES_OPTIONS_OPTION_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 enum es_option_flags {
     ES_NEWER = 1 << 0,      /* added later: an abbreviation that matches only one older option keeps its meaning */
@@ -18,7 +19,7 @@ enum es_option_flags {
      * file or a command must never be passed on to a server. */
     ES_ON_CLIENT = 1 << 2,       /* it concerns the client's host, and is not sent */
     ES_BY_ADDRESS = 1 << 3,      /* the server passes it on to its tool */
-    ES_BARE_BY_ADDRESS = 1 << 4, /* likewise, but only without its optional argument */
+    ES_BARE_BY_ADDRESS = 1 << 4, /* likewise, but only without its optional argument; as a parameter it is a switch */
     ES_REST = 1 << 5,            /* a parameter of the routes that name its table */
     ES_REMOTE = ES_BY_ADDRESS | ES_REST,
 
@@ -46,6 +47,8 @@ struct es_option {
 };
 
 static inline const char *es_rest_argument(const struct es_option *o) {
+    if (o->flags & ES_BARE_BY_ADDRESS)
+        return NULL;
     return o->rest_argument ? o->rest_argument : o->argument;
 }
 

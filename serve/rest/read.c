@@ -14,14 +14,16 @@
 
 #define FIRST_ROOM (32u << 10) /* for a typical stream, without growing */
 
-static const struct es_option follow[] = {
+static const struct es_option own_parameters[] = {
     {0, "follow", NULL, "go on with new events, as JSON lines; implied by Accept: text/event-stream", .flags = ES_REST},
+    {0, "hints", NULL, "add the hints and warnings for a person to the header Esdb-Message",
+     .flags = ES_REST | ES_BY_TOOL | ES_NOT_FOR_TOOL},
     {0},
 };
 
 #define READING                                                                                                        \
     HTTP_ALL(es_read_range_options), HTTP_ALL(es_read_result_options), HTTP_ALL(es_consistency_options), HTTP_FILTERS, \
-        HTTP_ALL(es_parse_options), HTTP_TIMES, HTTP_ALL(es_output_options), HTTP_ALL(follow),                         \
+        HTTP_ALL(es_parse_options), HTTP_TIMES, HTTP_ALL(es_output_options), HTTP_ALL(own_parameters),                 \
         HTTP_ALL(es_tail_follow_options), HTTP_ALL(es_erasure_options), HTTP_ALL(sv_seen_parameters), HTTP_ARGUMENTS
 
 struct reading {

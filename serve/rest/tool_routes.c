@@ -68,6 +68,7 @@ static void list_streams(struct http_request *r) {
 #define FOLDING                                                                                                        \
     HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
         HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), HTTP_TABLE, FRESH
+#define READING HTTP_FILTERS, HTTP_TIMES, HTTP_SOME(es_fold_how_options, "with-archive"), HTTP_ALL(sv_seen_parameters)
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot"), HTTP_ALL(es_upcast_options)
 
 static void fold(struct http_request *r) {
@@ -157,13 +158,11 @@ const struct http_route sv_tool_routes[] = {
      .parameters = {HTTP_ALL(es_stream_set_options)}},
 
     {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", "esdb-fold --literal", fold,
-     .parameters = {FOLDING, HTTP_FILTERS, HTTP_TIMES, HTTP_ALL(sv_seen_parameters)}, .exposes = HTTP_SEEN,
-     .headers = "If-Match", .gives = HTTP_JSON},
+     .parameters = {FOLDING, READING}, .exposes = HTTP_SEEN, .headers = "If-Match", .gives = HTTP_JSON},
     {"POST", "/state/{stream}", "saveState", "Fold a stream and save its state as a snapshot", "esdb-fold --literal",
      fold, .parameters = {SAVING, FOLDING}, .gives = HTTP_JSON},
     {"GET", "/state", "foldStreams", "Fold several streams, or all", "esdb-fold", fold,
-     .parameters = {HTTP_STREAMS, FOLDING, HTTP_FILTERS, HTTP_TIMES, HTTP_ALL(sv_seen_parameters)},
-     .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
+     .parameters = {HTTP_STREAMS, FOLDING, READING}, .exposes = HTTP_SEEN, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/state", "saveStates", "Fold several streams and save their states as snapshots", "esdb-fold", fold,
      .parameters = {SAVING, HTTP_STREAMS, FOLDING}, .gives = HTTP_JSON, .negotiates = true},
     {"POST", "/projections/{name}", "project", "Continue a projection and get its state", "esdb-fold --name=", project,

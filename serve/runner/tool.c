@@ -160,6 +160,8 @@ static void start(struct http_request *r) {
     sv_add_variable(&c->variables, "ROUTE", "1");
     if (sv_parameter(r, "seen"))
         sv_add_variable(&c->variables, "SEEN", "1");
+    if (sv_parameter(r, "hints"))
+        sv_add_variable(&c->variables, "WATCHED", "1");
     if (extras_of(r)->has_version)
         add_number(&c->variables, "VERSION", extras_of(r)->version);
     if (extras_of(r)->has_expected)

@@ -174,7 +174,7 @@ PYTHON
 
 @test "options of the tools that name files, commands or system streams are not parameters" {
     start_server
-    for parameter in store=x with-archive select-file=x jq-file=x check-with=x system exec=x; do
+    for parameter in store=x archive=x select-file=x jq-file=x check-with=x system exec=x; do
         for route in 'GET /events' 'GET /state' 'GET /streams' 'POST /events' 'PUT /subscriptions/x' 'POST /projections/x'; do
             printf 'next\nrequest=%s\nurl="%s"\n' "${route% *}" "$URL${route#* }?$parameter"
         done

@@ -80,8 +80,41 @@ same_as() {
         expect 200 GET "$path"
         assert_output ''
     done
-    for parameter in system select-file=/dev/null jq-file=/dev/null with-archive; do
+    for parameter in system select-file=/dev/null jq-file=/dev/null with-archive=/dev/null; do
         expect 400 GET "/events?$parameter"
+    done
+}
+
+@test "with-archive includes archived events in reads and folds, and names no location" {
+    events 3 s | esdb-append -q
+    esdb-read s >all
+    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive s
+    start_server
+    for path in /streams/s /events; do
+        expect 200 GET "$path?with-archive&strict"
+        cmp body all
+        expect 200 GET "$path?with-archive=false&count"
+        assert_output 1
+        expect 400 GET "$path?with-archive&follow"
+    done
+    for path in /state/s /state; do
+        expect 200 GET "$path?with-archive=true&count=true"
+        assert_output 3
+        expect 400 GET "$path?with-archive=exec:true"
+    done
+    expect 200 GET /openapi.json
+    assert_equal "$(jq -c '[.. | objects | select(.name == "with-archive").schema.type] | unique' body)" '["boolean"]'
+}
+
+@test "hints with limit=0 tells whether the selection lacks events" {
+    events 3 s | esdb-append -q
+    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive s
+    start_server
+    expect 200 GET '/events?limit=0&hints'
+    assert_regex "$(header Esdb-Message)" 'with-archive.*removed-events'
+    for query in limit=0 'limit=0&hints&with-archive' 'limit=0&hints&versions=2..'; do
+        expect 200 GET "/events?$query"
+        assert_equal "$(header Esdb-Message)" ''
     done
 }
 

@@ -318,4 +318,7 @@ PYTHON
     denied esdb-snapshot load --link down
     run -9 esdb-fold -S "$URL" --link down
     denied esdb-read --link down --with-archive
+    expect 200 GET '/events?link=down'
+    expect 403 GET '/events?link=down&with-archive'
+    expect 403 GET '/state?link=down&with-archive'
 }
