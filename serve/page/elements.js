@@ -2,7 +2,7 @@
 import {localText, msOf} from './times.js';
 
 // Shows as escapes the characters that are invisible or reorder the text around them.
-export const visible = text => text.replace(/[\0-\t\v-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g,
+export const visible = text => text.replace(/[\0-\x08\v-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g,
   c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0'));
 
 // el('a.quiet', {href}, 'text', node, …). The properties are optional; children that are null, undefined or false are left out.

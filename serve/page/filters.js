@@ -9,7 +9,7 @@ const FILTERS = {
   type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', '-7d, or a time'], before: ['Before', TIME_EXAMPLE],
   value: ['Value'],
 };
-const SEARCH_MAX = 500; // characters; the request contains them twice
+const SEARCH_MAX = 500; // characters; the request contains them up to three times
 
 // Addresses have times in UTC, so that they select the same events for everyone. A time such as -7d stays as it is,
 // so that a bookmark always shows the last week.
@@ -40,8 +40,10 @@ export function filterForm(view, filters) {
   const edited = () => Object.fromEntries(inputs.filter(i => i.value !== i.defaultValue).map(i => [i.name, valueOf(i)]));
   const more = el('button.more', {type: 'button', ariaExpanded: 'false',
     onclick: () => { more.ariaExpanded = more.ariaExpanded !== 'true'; }}, 'More');
-  return el('form.filters.of-events', onSubmit(() => address(view, {...filters, ...edited()})),
-    inputs.map(i => el('label', FILTERS[i.name][0], i)), el('button', 'Filter'), more);
+  const archives = el('input', {type: 'checkbox', name: 'archives', checked: Boolean(filters.archives),
+    onchange: () => archives.form.requestSubmit()});
+  return el('form.filters.of-events', onSubmit(() => address(view, {...filters, ...edited(), archives: archives.checked || null})),
+    inputs.map(i => el('label', FILTERS[i.name][0], i)), el('label.switch', archives, 'Include archives'), el('button', 'Filter'), more);
 }
 
 // The filters that are set; a click removes one.
@@ -50,8 +52,9 @@ export function activeFilters(view, filters) {
     const text = `${FILTERS[name][0].split(' ')[0]}: ${shownValue(name, filters[name])}`;
     return el('a.chip', {href: address(view, {...filters, [name]: ''}), title: `Remove ${visible(text)}`}, el('span', text), el('b', '×'));
   });
-  const {name, columns, by} = filters;
-  return chips.length > 0 && el('p.active', chips, chips.length > 1 && el('a', {href: address(view, {name, columns, by})}, 'Remove all'));
+  const {name, archives, columns, by} = filters;
+  return chips.length > 0 && el('p.active', chips,
+    chips.length > 1 && el('a', {href: address(view, {name, archives, columns, by})}, 'Remove all'));
 }
 
 // The members of the data that are shown as columns, and the one by which events are counted.

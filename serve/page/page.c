@@ -24,7 +24,8 @@
     X(times, js, SCRIPT)                    \
     X(selection, js, SCRIPT)                \
     X(members, js, SCRIPT)                  \
-    X(hints, js, SCRIPT)                    \
+    X(data_text, js, SCRIPT)                \
+    X(warnings, js, SCRIPT)                 \
     X(task, js, SCRIPT)                     \
     X(tally, js, SCRIPT)                    \
     X(chart, js, SCRIPT)                    \

@@ -10,6 +10,7 @@ import {eventsView, streamView} from './view_events.js';
 import {chooseStoreView, storeView} from './view_store.js';
 import {streamsView} from './view_streams.js';
 import {subscriptionView, subscriptionsView} from './view_subscriptions.js';
+import {newWarningList} from './warnings.js';
 
 // name: [view, its tab]
 const VIEWS = new Map(Object.entries({
@@ -27,7 +28,7 @@ function showView() {
   visit?.abort();
   visit = new AbortController();
   tabs.forEach((a, i) => { a.ariaCurrent = i === tab ? 'page' : null; });
-  fill($('main'), view(Object.fromEntries(new URLSearchParams(query)), visit.signal));
+  fill($('main'), newWarningList(), view(Object.fromEntries(new URLSearchParams(query)), visit.signal));
   $('main').focus({preventScroll: true});
   scrollTo(0, 0);
 }
@@ -80,14 +81,21 @@ function moveFocus(step) {
   rows[at < 0 ? 0 : at + step]?.querySelector('a').focus();
 }
 
+// Stops the tasks that are running. If there are none, it continues the stopped ones.
+function stopOrContinue() {
+  const buttons = [...document.querySelectorAll('.task:not([hidden]) button')], running = buttons.filter(b => b.matches('.stop'));
+  for (const button of running.length > 0 ? running : buttons) button.click();
+}
+
 const KEYS = new Map([
   ...tabs.map((a, i) => [String(i + 1), () => a.click()]),
   ['/', () => $('main input')?.focus()],
   ['j', () => moveFocus(1)],
   ['k', () => moveFocus(-1)],
+  ['s', stopOrContinue],
   ['c', () => $('#chart')?.focus()],
   ['g', () => $('#jump')?.focus()],
-  ...Object.entries({p: '#pause', s: '.task:not([hidden]) button', h: '#previous', l: '#next', H: '#previous-in-stream', L: '#next-in-stream'})
+  ...Object.entries({p: '#pause', h: '#previous', l: '#next', H: '#previous-in-stream', L: '#next-in-stream'})
     .map(([key, button]) => [key, () => $(button)?.click()]),
   ['?', () => $('#keys-dialog').showModal()],
 ]);
@@ -95,7 +103,7 @@ const KEYS = new Map([
 $('#open-keys').onclick = KEYS.get('?');
 addEventListener('keydown', event => {
   if (event.ctrlKey || event.metaKey || event.altKey || $('dialog[open]')) return;
-  if (event.target.matches('input')) {
+  if (event.target.matches('input:not([type=checkbox])')) {
     if (event.key === 'Escape') $('main').focus({preventScroll: true});
   } else if (KEYS.has(event.key)) {
     event.preventDefault();
@@ -108,7 +116,7 @@ addEventListener('keydown', event => {
 fill($('#time-zone'), `Times in ${TIME_ZONE}`);
 fill($('#store-name'), location.pathname.match(/\/stores\/([^/]+)\/$/)?.[1]);
 if ((await fetch('id').catch(() => null))?.status === 404) {
-  fill($('main'), chooseStoreView());
+  fill($('main'), newWarningList(), chooseStoreView());
   $('nav').replaceChildren();
   $('#open-token').hidden = true;
   $('main input').focus();

@@ -1,4 +1,5 @@
 // Requests to the server. Paths are relative, so the page also works under /stores/NAME/ and behind a proxy.
+import {decodeUtf8} from './data_text.js';
 import {queryOf} from './elements.js';
 
 export const LINE_MAX = 4096; // characters kept of each line of a list, however large its event
@@ -23,8 +24,7 @@ export const escapePattern = name => name.replace(/[*?\\]/g, '\\$&');
 // Returns patterns for the streams that the token claims it may read; none if that is all of them. The server decides.
 export function readableStreams() {
   try {
-    const bytes = Uint8Array.from(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')), c => c.charCodeAt(0));
-    const names = JSON.parse(new TextDecoder().decode(bytes)).att
+    const names = JSON.parse(decodeUtf8(atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/')))).att
       .filter(grant => ['*', 'stream/*', 'stream/read'].includes(grant.can))
       .map(grant => grant.with.match(/^esdb:\/\/[^/]+\/(?:stream\/(.+)|[^/]*\*)$/)).filter(Boolean).map(m => m[1] ?? '*');
     return names.includes('*') ? [] : names.map(n => n.endsWith('*') ? escapePattern(n.slice(0, -1)) + '*' : escapePattern(n));
@@ -34,6 +34,9 @@ export function readableStreams() {
 }
 
 // ---- requests ----
+
+// Dispatches 'messages' with the warnings and hints of an answer, 'problem' when run() has failed, and 'recovered' when that is over.
+export const reports = new EventTarget();
 
 // A problem document. Status 0: there was no answer.
 class Problem extends Error {
@@ -47,12 +50,17 @@ function fail() {
   throw new Problem({status: 0, detail: 'The server does not answer'});
 }
 
+const messagesOf = response => JSON.parse(decodeUtf8(response.headers.get('Esdb-Message') ?? '""'));
+
 // Returns the response if it is a success.
 export async function request(path, parameters, signal) {
   const headers = token ? {Authorization: `Bearer ${token}`} : {};
   const response = await fetch(`${path}?${queryOf(parameters)}`, {headers, signal, cache: 'no-store'}).catch(fail);
+  const problem = response.ok ? {} : await response.json().catch(() => ({}));
+  const text = `${messagesOf(response)}\n${problem.detail ?? ''}`;
+  if (!signal?.aborted) reports.dispatchEvent(new CustomEvent('messages', {detail: {text, parameters}}));
   if (response.ok) return response;
-  throw new Problem({title: `HTTP status ${response.status}`, ...await response.json().catch(() => ({})), status: response.status});
+  throw new Problem({title: `HTTP status ${response.status}`, ...problem, status: response.status});
 }
 
 // Yields the lines of an answer, each cut to lineMax, in arrays as they arrive. Leaving the loop ends the request.
@@ -88,9 +96,6 @@ export const getWhole = (path, parameters, signal) => getLines(path, parameters,
 export const getObject = async (path, parameters, signal) => JSON.parse((await getWhole(path, parameters, signal)).join(''));
 
 // ---- repeating ----
-
-// Dispatches 'problem' when a request has failed, and 'recovered' when that is over.
-export const reports = new EventTarget();
 
 function sleep(ms, signal) {
   return new Promise(resolve => {

@@ -1,41 +1,24 @@
 // The events that the filters in an address select, as requests to the server.
+import {grepFor} from './data_text.js';
 import {parseEvent} from './json_text.js';
-import {faultOfNames, pathOf} from './members.js';
+import {faultOfNames, valueTest} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'value', 'columns', 'by'];
-const DEPTH_MAX = 20; // of the values that are searched
+const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'value', 'archives', 'columns', 'by'];
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
 // Returns the parameters that select events and members of their data, without those that say which page of them is shown.
 export const filtersOf = parameters => Object.fromEntries(FILTERS.filter(name => parameters[name]).map(name => [name, parameters[name]]));
 
 // Another path is a condition only before an operator, because a text such as .html is searched for.
-export const isCondition = search => /^\.((data|metadata)\b|[A-Za-z_][\w.]*(==|\s+([=<>|]|!=)))/.test(search);
+export const isCondition = search => /^\(*\.((data|metadata)\b|[A-Za-z_][\w.]*(==|\s+([=<>|]|!=)))/.test(search);
 export const lowerAscii = text => text.replace(/[A-Z]+/g, letters => letters.toLowerCase());
-
-// The levels are written out because `..` is left to libjq, which is many times slower than the server's own evaluation.
-function searchCondition(search) {
-  if (isCondition(search)) return `${search}\n`; // it may end in a comment
-  const values = '., (.[]? | '.repeat(DEPTH_MAX) + '.' + ')'.repeat(DEPTH_MAX);
-  const scalar = /^(-?(0|[1-9]\d*)(\.\d+)?|true|false)$/.test(search) ? ` or . == ${search}` : '';
-  return `any(.data | ${values}; type == "string" and (ascii_downcase | contains(${JSON.stringify(lowerAscii(search))}))` +
-    ` or type == "object" and has(${JSON.stringify(search)})${scalar})`;
-}
 
 // A condition works within any grant, which a pattern for the category might exceed. "-" stands for the empty category.
 function categoryCondition(category) {
   const name = category === '-' ? '' : category;
   return `.stream_id == ${JSON.stringify(name)} or (.stream_id | startswith(${JSON.stringify(name + '-')}))`;
-}
-
-// The filter is NAME=JSON. Where the data is not an object, the member counts as null, as it does when counting by it.
-function valueCondition(filter) {
-  const [, name, json] = filter.match(/^([^"]+)=(.+)$/s) ?? [];
-  if (!name || faultOfNames(name, 1)) throw new Error(`"${filter}" is not a value such as status=200`);
-  JSON.parse(json); // it throws unless the text is a value, and so cannot be code
-  return `[(${pathOf(name)})?][0] == ${json}`;
 }
 
 export function timeOf(text) {
@@ -46,16 +29,24 @@ export function timeOf(text) {
 
 // Returns the parameters of the server in two parts: the scope, whose ends it finds at once, and the tests, which may take
 // a scan. A stream is named in a parameter: browsers would resolve the names "." and ".." in a path.
-export function selectionOf({name, search, stream, category, type, where, since, before, value, columns, by}) {
+//
+// The tests skip events on which the user's condition fails, and the scope accepts that events were removed. warnings.js asks about
+// both, once for the whole selection; `unguardedSelect` is for that.
+export function selectionOf({name, search, stream, category, type, where, since, before, value, archives, columns, by}) {
   const fault = faultOfNames(columns) || faultOfNames(by, 1);
   if (fault) throw new Error(fault);
   const [begin, end] = [since, before].map(text => text ? timeOf(text) : undefined);
   if (begin >= end) throw new Error('The range of time ends before it begins');
-  const conditions = [category && categoryCondition(category), value && valueCondition(value), search && searchCondition(search)]
-    .filter(Boolean);
+  const {select, match} = value ? valueTest(value) : {};
+  const condition = search && isCondition(search) ? `${search}\n` : undefined; // it may end in a comment
+  const ending = condition?.match(/# may round(?=\s*$)/)?.[0] ?? ''; // which counts only at the end of the program
+  const selectWith = last => [category && categoryCondition(category), select, last].filter(Boolean)
+    .map(part => `(${part})`).join(' and ') + ending;
   return {
-    scope: {stream: name || stream || readableStreams(), literal: name && true, ...timeRange(begin, end)},
-    tests: {type, where, select: conditions.map(condition => `(${condition})`).join(' and ')},
+    scope: {stream: name || stream || readableStreams(), literal: name && true, ...timeRange(begin, end),
+      'with-archive': archives && true, 'no-warn': 'removed-events'},
+    tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search)},
+    unguardedSelect: condition && selectWith(condition),
   };
 }
 
@@ -100,8 +91,9 @@ export class Scan {
   get isAtEnd() { return this.low > this.high; }
 
   async read(signal, progress) {
+    const maySearchLong = ['select', 'grep', 'match', 'with-archive'].some(name => this.query[name]);
     while (!this.isAtEnd && this.lines.length < this.limit) {
-      const width = this.query.select ? this.#window : Infinity, limit = this.limit - this.lines.length;
+      const width = maySearchLong ? this.#window : Infinity, limit = this.limit - this.lines.length;
       const from = this.reverse ? Math.max(this.low, this.high - width + 1) : this.low;
       const to = this.reverse ? this.high : Math.min(this.high, this.low + width - 1);
       const lines = await getLines('events', {...this.query, from, to, limit, reverse: this.reverse || null}, signal);

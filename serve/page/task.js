@@ -17,6 +17,7 @@ export function task(lifetime, label, load, {failed = () => {}, ...options} = {}
     attempt = attempt ? null : new AbortController();
     fill(text, attempt ? `${label}…` : 'Stopped, incomplete');
     fill(button, attempt ? 'Stop' : 'Continue');
+    button.classList.toggle('stop', attempt !== null);
     if (!attempt) return;
     run(AbortSignal.any([lifetime, attempt.signal]), async signal => {
       await load(signal, progress);

@@ -1,4 +1,5 @@
 // One event, with its causes and effects.
+import {dataText} from './data_text.js';
 import {save} from './download.js';
 import {el, eventAddress, eventLink, facts, fill, heading, link, size, streamLink, time, typeBadge} from './elements.js';
 import {members, parseEvent, pretty, stringOf} from './json_text.js';
@@ -11,11 +12,19 @@ const CAUSES_MAX = 20;
 const EFFECTS_MAX = 200;
 const INDENT_MAX = 12;
 const FIELDS = 'position,stream_id,event_id,event_type,epoch_us,metadata';
+const DATA_TITLES = {json: 'Data', text: 'Data (text)', bytes: 'Data (bytes, shown as text)', binary: 'Data (binary, shown as text)'};
 
-function jsonSection(title, text) {
-  if (text === undefined) return [];
-  const note = text.length > SHOWN_MAX && `This is the beginning of ${size(new Blob([text]).size)}. The download has all of it.`;
-  return [el('h2', title), note && el('p.warn', note), el('pre.card.json', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX)))];
+// `json` is the whole of which `content` shows the beginning.
+function section(title, json, content) {
+  const note = json.length > SHOWN_MAX && `This is the beginning of ${size(new Blob([json]).size)}. The download has all of it.`;
+  return [el('h2', title), note && el('p.warn', note), content];
+}
+
+const jsonBox = text => el('pre.card.json', {tabIndex: 0}, pretty(text.slice(0, SHOWN_MAX)));
+
+function dataSection(e) {
+  const {kind, text} = dataText(e, SHOWN_MAX), json = e.data_base64 ?? e.data ?? 'null';
+  return section(DATA_TITLES[kind], json, kind === 'json' ? jsonBox(json) : el('pre.card', {tabIndex: 0}, text));
 }
 
 // Returns the events of a trace. What keeps it from being complete is added to `notes`.
@@ -24,7 +33,7 @@ async function trace(command, id, parameters, signal, notes) {
     return (await getLines(`traces/${command}/${encodeURIComponent(id)}`, {...parameters, fields: FIELDS}, signal)).map(parseEvent);
   } catch (problem) {
     if (![403, 404, 409].includes(problem.status)) throw problem;
-    notes.add(problem.message);
+    notes.add(problem.status === 404 && !problem.output ? 'This event is no longer in the log, so it cannot be traced.' : problem.message);
     return (problem.output ?? '').split('\n').filter(Boolean).map(parseEvent);
   }
 }
@@ -86,7 +95,7 @@ function steps(e, filters, lifetime) {
     el('button', {id: `previous${id}`, onclick: () => step(among, true)}, '← Previous'),
     el('button', {id: `next${id}`, onclick: () => step(among, false)}, 'Next →'));
   return el('p.toolbar', pair('', filters, Object.keys(filters).length > 0 ? 'In the selection' : 'In the store'),
-    pair('-in-stream', {name: e.stream_id}, 'In its stream'),
+    pair('-in-stream', {name: e.stream_id, archives: filters.archives}, 'In its stream'),
     link(filters.name ? 'stream' : 'events', {...filters, at: position}, 'Show in the list'), status);
 }
 
@@ -94,28 +103,31 @@ function details(line, filters, lifetime) {
   const e = parseEvent(line), metadata = members(e.metadata), links = el('div', el('p.quiet', 'Loading…'));
   const sameAs = key => {
     const id = stringOf(metadata.get(key));
-    return id && link('events', {where: `${key}=${id}`}, id.slice(0, 255));
+    return id && link('events', {where: `${key}=${id}`, archives: filters.archives}, id.slice(0, 255));
   };
   const download = () => save(`event-${e.position}.json`, new Blob([line, '\n'], {type: 'application/json'}));
   run(lifetime, async signal => fill(links, await causesAndEffects(e, signal)), {failed: () => fill(links)});
   return [
     heading(e.event_type, el('button', {onclick: download}, 'Download')),
     steps(e, filters, lifetime),
-    el('div.columns', el('section', jsonSection('Data', e.data ?? 'null'), jsonSection('Metadata', e.metadata)),
+    el('div.columns', el('section', dataSection(e), e.metadata && section('Metadata', e.metadata, jsonBox(e.metadata))),
       el('section', el('h2', 'Event'),
         facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
           ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
-        el('h2', 'Causes and effects'), links)),
+        el('h2', 'Causes and effects'), links, filters.archives && el('p.quiet', 'Causes and effects do not include archived events.'))),
   ];
 }
 
 export function eventView({stream, position = '0', in: among}, lifetime) {
   const filters = filtersOf(Object.fromEntries(new URLSearchParams(among)));
   const content = el('div', heading('Event'), el('p.empty', 'Loading…'));
-  const missing = text => [heading('Event'), el('p.empty.card', text)];
+  const missing = (...text) => [heading('Event'), el('p.empty.card', text)];
+  const reason = filters.archives ? ['It may have been deleted.'] : ['It may have been deleted or archived. ',
+    el('a', {href: eventAddress({stream_id: stream, position}, {...filters, archives: true})}, 'Include archives')];
   run(lifetime, async signal => {
-    const [line] = await getWhole('events', {stream, literal: stream && true, from: position, to: position}, signal);
-    fill(content, line ? details(line, filters, lifetime) : missing(`There is no event at position ${position}. It may have been deleted.`));
+    const {scope} = selectionOf({name: stream, archives: filters.archives});
+    const [line] = await getWhole('events', {...scope, from: position, to: position}, signal);
+    fill(content, line ? details(line, filters, lifetime) : missing(`There is no event at position ${position}. `, ...reason));
   }, {failed: () => fill(content, missing('The event could not be read.'))});
   return [content];
 }

@@ -1,15 +1,16 @@
 // The events of the store or of one stream, below an overview of them: the newest as they come, or a page of others.
+import {dataText, onOneLine} from './data_text.js';
 import {downloadButtons} from './download.js';
-import {count, el, eventAddress, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
+import {address, count, el, eventAddress, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
 import {activeFilters, filterForm, isPosition, jumpForm, membersForm} from './filters.js';
-import {hints} from './hints.js';
 import {parseEvent} from './json_text.js';
-import {memberOf, namesIn, valueText} from './members.js';
+import {memberOf, namesIn, quotedNameIn, valueText} from './members.js';
 import {overview} from './overview.js';
 import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
 import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
 import {shortText} from './times.js';
+import {checkSelection, explainEmptySelection, showMessage} from './warnings.js';
 
 const ROWS = 100;
 const ROWS_AFTER = 10; // of those, from the target of a jump on
@@ -20,10 +21,12 @@ const HEARTBEAT_S = 10;
 const positionOf = line => Number(parseEvent(line).position);
 
 // Returns the beginning of the data, or the part of it in which a search has found its text.
-function excerpt(data = '', search = '') {
-  const text = isCondition(search) ? '' : JSON.stringify(search).slice(1, -1);
-  const at = text ? lowerAscii(data).indexOf(lowerAscii(text)) : -1, begin = at > 60 ? at - 30 : 0, end = at + text.length;
-  if (at < 0) return [data.slice(0, DATA_MAX)];
+function excerpt(e, search = '') {
+  const {kind, text: whole} = dataText(e), data = onOneLine(whole);
+  const spellings = isCondition(search) ? [] : [search, JSON.stringify(search).slice(1, -1)];
+  const text = spellings.find(spelling => lowerAscii(data).includes(lowerAscii(spelling)));
+  if (!text) return kind === 'binary' ? el('i.quiet', 'binary data') : data.slice(0, DATA_MAX);
+  const at = lowerAscii(data).indexOf(lowerAscii(text)), begin = at > 60 ? at - 30 : 0, end = at + text.length;
   return [begin > 0 && '…', data.slice(begin, at), el('mark', data.slice(at, end)), data.slice(end, begin + DATA_MAX)];
 }
 
@@ -34,11 +37,19 @@ function memberCell(line, data, name) {
   return el('td.member', text.slice(0, DATA_MAX), isCut && '…');
 }
 
+function hintAtQuotes(data, {columns, by}) {
+  for (const name of [columns, by].flatMap(list => namesIn(list))) {
+    const quoted = quotedNameIn(data, name);
+    if (quoted) showMessage(`hint: a field with a dot in its name needs quotes; instead of ${name}, write ${quoted}`);
+  }
+}
+
 function eventRow(line, filters) {
   const e = parseEvent(line), cells = namesIn(filters.columns).map(name => memberCell(line, e.data, name));
+  hintAtQuotes(e.data, filters);
   return el('tr', el('td.number', el('a', {href: eventAddress(e, filters)}, e.position)), el('td.quiet', time(e.epoch_us)),
     filters.name ? el('td.quiet', e.version) : el('td', streamLink(e.stream_id)), el('td', typeBadge(e.event_type)),
-    cells.length > 0 ? cells : el('td.code', e.data_base64 ? el('i.quiet', 'binary data') : excerpt(e.data, filters.search)));
+    cells.length > 0 ? cells : el('td.code', excerpt(e, filters.search)));
 }
 
 // ---- the newest events ----
@@ -169,7 +180,7 @@ function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
 // ---- the views ----
 
 function whenEmpty(parameters) {
-  if (Object.keys(parameters).some(name => !['name', 'columns', 'by'].includes(name) && parameters[name])) return ['No events match.'];
+  if (Object.keys(parameters).some(name => !['name', 'archives', 'columns', 'by'].includes(name) && parameters[name])) return ['No events match.'];
   if (parameters.name) return ['This stream has no events.'];
   return ['No events yet. Append one, and it appears here:', el('code', 'esdb-append -S STORE --type Greeted --no-data hello')];
 }
@@ -192,7 +203,7 @@ function eventTable(parameters, filters, summary, changed) {
       const row = rows.querySelector('tbody').children[lines.indexOf(marked)];
       row?.setAttribute('aria-current', 'true');
       row?.querySelector('a').focus();
-      changed();
+      changed(lines);
     },
     showFailure() {
       rows.show([], 'The events could not be read.');
@@ -209,9 +220,13 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   } catch (fault) {
     return [...forms, el('p.empty.card.bad', `${fault.message}.`)];
   }
-  const summary = overview(view, filters, selection, lifetime), rows = eventTable(parameters, filters, summary, changed);
+  const summary = overview(view, filters, selection, lifetime);
+  const rows = eventTable(parameters, filters, summary, lines => {
+    if (lines.length === 0) explainEmptySelection(selection, lifetime);
+    changed();
+  });
   const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
-  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before'].some(name => parameters[name]);
+  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'archives'].some(name => parameters[name]);
   const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
 
   // `from` and `to` are where the next newer and older pages begin, or false.
@@ -224,7 +239,9 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   top.append(...(isLive ? showNewest : showPage)({parameters, selection, rows, summary, showLinks}, lifetime));
   const toolbar = el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, membersForm(view, parameters),
     downloadButtons(selection, namesIn(filters.columns)));
-  return [...forms, isCondition(filters.search ?? '') && hints(selection, lifetime), summary, toolbar, rows, links];
+  const checking = checkSelection(selection, !filters.archives && address(view, {...parameters, archives: true}), lifetime);
+  if (checking) top.append(checking);
+  return [...forms, summary, toolbar, rows, links];
 }
 
 export const eventsView = (parameters, lifetime) =>
@@ -236,7 +253,7 @@ export function streamView(parameters, lifetime) {
   run(lifetime, async signal => {
     if (!stale) return;
     const [line] = await getLines('streams', streams, signal), s = line && JSON.parse(line);
-    fill(summary, s && `${count(s.count, 'event')}, version ${s.last_version}`);
+    fill(summary, s && `${count(s.count, 'event')}${parameters.archives ? ' without the archives' : ''}, version ${s.last_version}`);
     stale = false;
   }, {again: true});
   return list('stream', parameters, lifetime, heading(parameters.name ?? '', summary), () => { stale = true; });

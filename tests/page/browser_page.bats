@@ -23,10 +23,10 @@ load ../lib/pages
 
 @test "hints arrive with the label by which the page selects them" {
     local label
-    label=$(sed -n "s,^const LABEL = /\(.*\)/;,\1,p" "$REPO/serve/page/hints.js")
+    label=$(sed -n "s,^const LABEL = /\(.*\)/;,\1,p" "$REPO/serve/page/warnings.js")
     assert [ -n "$label" ]
     start_server
-    expect 200 GET '/events?select=.status%3D200&limit=0&explain=text'
+    expect 200 GET '/events?select=.status%3D200&limit=0&hints'
     assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(test($l))) | length')" 2
 }
 

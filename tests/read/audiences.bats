@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2016,SC2154 # variables of jq; run sets stderr
-# Who hears a doubt: everybody, a person and --strict, or only a person. every_warning.bats has the other interfaces.
+# Who hears a doubt: everybody, a person and --strict, or only a person. every_warning.bats has the other interfaces, and
+# tests/page/npm has the web page.
 load ../lib/load
 load ../lib/http
 

@@ -1,6 +1,8 @@
 // The page of esdb-httpd, as a user sees it. See run.
 import assert from 'node:assert/strict';
+import {once} from 'node:events';
 import {mkdirSync, writeFileSync} from 'node:fs';
+import {createServer, get} from 'node:http';
 import {test} from 'node:test';
 import {TIME_ZONE, append, eventually, newStore, open, serve, start, tool} from './page_setup.mjs';
 
@@ -172,7 +174,7 @@ test('large numbers keep their digits, and long lists and a 10 MB event are show
   await page.activate('main .buttons a');
   await page.shows(POSITIONS, /^4901\n[^]*\n4802$/);
   await page.goto(url + '#/events?to=1');
-  await page.shows(DATA, ['"' + 'x'.repeat(199), '{"2":9007199254740993,"1":1.10,"e":1e400}']);
+  await page.shows(DATA, ['x'.repeat(200), '{"2":9007199254740993,"1":1.10,"e":1e400}']);
   await page.activate('tbody td:first-child a', 1);
   await page.shows('pre.card', ['{\n  "2": 9007199254740993,\n  "1": 1.10,\n  "e": 1e400\n}']);
   await page.goto(url + '#/event?position=1');
@@ -266,14 +268,14 @@ test('a search, a jump, and the previous and next event', async t => {
   await page.activate('.buttons:has(a) a');
   await page.shows(POSITIONS, newestOf(history.slice(0, 3110)));
 
-  for (const [search, test] of [['77', e => e.data.total === 77 || e.data.items[0].sku.includes('77')],
+  for (const [search, test] of [['77', e => JSON.stringify(e.data).includes('77')],
     ['.data.total > 497 # large', e => e.data.total > 497], ['sãO pa', e => e.data.customer.city !== 'Oslo']]) {
     await page.enter('[name=search]', search);
     await showsAllOf(page, history.filter(test));
   }
   await page.shoot('search');
-  const explained = await fetch(page.urls.findLast(url => url.includes('select=')) + '&explain');
-  assert.match(explained.headers.get('Esdb-Message'), /select: native, jq was asked about 0 events/);
+  const explained = await fetch(page.urls.findLast(url => url.includes('grep=')) + '&explain');
+  assert.match(explained.headers.get('Esdb-Message'), /^"path: (?!.*select: jq)/);
   const found = history.filter(e => e.data.customer.city !== 'Oslo'), [before, last] = found.slice(-2);
   const earlier = history.findLast(e => e.position < before.position && e.stream_id === before.stream_id);
   assert.deepEqual([...new Set(await page.texts('mark'))], ['São Pa']);
@@ -328,7 +330,7 @@ test('rows do not wait for counts, and slow answers can be stopped and continued
   await stopAndContinue();
   await page.shows('.total, .names .chip, .names .quiet:not(:empty)', ['21,000 events', 'S 21,000', 'too many to list']);
 
-  await hold(/needle.*from=0&/);
+  await hold(/NEEDLE.*from=0&/);
   await page.enter('[name=search]', 'NEEDLE');
   await page.shows(POSITIONS, ['20990']);
   await stopAndContinue();
@@ -410,9 +412,9 @@ test('counts, steps and downloads stay within a grant of single streams, even if
   await page.shows('mark', ['order', 'order', 'order']);
   assert.deepEqual((await page.download('.download button', 1)).trim().split('\n').map(line => JSON.parse(line).position), [0, 3, 4]);
   await page.activate('tbody td:first-child a', 2);
-  await page.shows('pre.card', ['"order-1"']);
+  await page.shows('pre.card', ['order-1']);
   await page.activate('#next');
-  await page.shows('pre.card', ['"order-3"']);
+  await page.shows('pre.card', ['order-3']);
 });
 
 test('the nodes of a cluster are listed', async t => {
@@ -463,9 +465,9 @@ test('members of the data are columns and are counted, times may be relative, an
   await page.activate('.values .chip');
   await page.shows(POSITIONS, ['2', '1']);
   await page.enter('[name=search]', '.status = 200');
-  await page.shows('.hints', /write ==.*write \.data\.status/);
+  await page.shows('.warnings', /^(?=.*write ==)(?=.*write \.data\.status)/);
   await page.enter('[name=search]', '.data.count < 10');
-  await page.shows('.hints', /\.data\.count is missing in 1 of the newest 2/);
+  await page.shows('.warnings', /\.data\.count is missing in 1 of the newest 2/);
   await page.shows('.values .chip', ['200 2']);
   await page.shoot('members');
   await onPhone(page);
@@ -473,4 +475,143 @@ test('members of the data are columns and are counted, times may be relative, an
   await page.shows('.values .chip', ['200 2', '404 1', '500 1', '(none) 1']);
   append(store, [event('web-1', 'Request', {data: {status: 200}})]);
   await page.shows('.values .chip', ['200 3', '404 1', '500 1', '(none) 1']);
+});
+
+// ---- logs ----
+
+const WARNINGS = '.warnings p';
+const eventsAt = (url, parameters) => `${url}#/events?${new URLSearchParams(parameters)}`;
+const scavenge = (store, stream, version, ...options) =>
+  tool('scavenge', ['-q', '-S', store, '--no-require-snapshot', '--before-version', version, ...options, stream]);
+
+test('the messages for everybody, for strict jobs and for people all reach the page, with a narrow token too', async t => {
+  const store = newStore('doubted', ['web-old', 'web-old', 'web-1', 'web-1'].map((stream, i) =>
+    event(stream, 'Request', {data: {ms: i, status: '200', name: 'é'}})));
+  scavenge(store, 'web-old', '1');
+  tool('token', ['-S', store, 'trust', tool('token', ['keygen', 'doubted.key'])]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/streams');
+  const audiences = {
+    everybody: [[{search: '.data.ms = 5'}, /^Warning: .*write ==.*$/], [{search: '.ms > 9'}, /^Warning: .*write \.data\.ms.*$/],
+      [{search: '.data.status >= 500'}, /^Warning: .*\[text-order\]$/]],
+    strict: [[{stream: 'web-*', since: '-7d'}, /^Warning: web-old: retention has removed [^(\n]*\. $/]],
+    person: [[{search: '.data.size < 9'}, /^Hint: \.data\.size is missing.*$/], [{where: 'name=é'}, /^Hint: .*only at the metadata.*é/]],
+  };
+  for (const grant of ['*', 'web-*']) {
+    await page.activate('#open-token');
+    await page.enter('#token', tool('token', ['-S', store, 'issue', '--key', 'doubted.key', '--allow', `stream/read=${grant}`]));
+    for (const [filters, message] of Object.values(audiences).flat()) {
+      await page.goto(eventsAt(url, {stream: 'web-1', ...filters}));
+      await page.shows(WARNINGS, message);
+    }
+    await Promise.all([page.waitForResponse(/%3E\+2.*hints/), page.goto(eventsAt(url, {stream: 'web-1', since: '-7d', search: '.data.ms > 2'}))]);
+    await page.shows(`${WARNINGS}, .task:not([hidden]), .total`, ['1 event']);
+  }
+});
+
+test('archives are read only on request, and then for the list, the counts, an event and the download', async t => {
+  const store = newStore('logs', Array.from({length: 21000}, (_, i) =>
+    event('log-web', 'Line', {data: `"GET /item" request=R${i} done`, epoch_us: 17e14 + Math.floor(i / 10000) * 1000})), '--preserve');
+  scavenge(store, 'log-web', '20900', '--archive');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/event?position=7');
+  await page.shows('.empty', /deleted or archived\. Include archives/);
+  await page.goto(eventsAt(url, {search: 'R7 done'}));
+  await page.shows(`${WARNINGS}, .empty`, /^Warning: log-web: retention has removed.*Include archives\nNo events match/);
+  await page.shoot('archived');
+  assert.deepEqual(page.urls.filter(u => u.includes('with-archive')), []);
+
+  await page.route(/with-archive.*from=0&/, () => {});
+  await page.activate('.warnings a');
+  await eventually(() => page.$eval('.heading progress', bar => bar.value > .9), true);
+  await page.keyboard.press('s');
+  await page.shows('.task button', ['Continue']);
+  await page.unrouteAll();
+  await page.keyboard.press('s');
+  await page.shows(`${WARNINGS}, .total, ${POSITIONS}`, ['1 event', '7']);
+  assert.equal(JSON.parse(await page.download('.download button', 1)).position, 7);
+  await page.activate(DATA);
+  await page.shows('pre.card', ['"GET /item" request=R7 done']);
+  await page.activate('#next-in-stream');
+  await page.shows('pre.card', ['"GET /item" request=R8 done']);
+  await page.shows('section', /no longer in the log/);
+  await page.shoot('archived-event');
+
+  await page.goto(url + '#/events');
+  await page.shows('.total', ['100 events']);
+  await page.activate('[name=archives]');
+  await page.shows(`${WARNINGS}, .total`, ['21,000 events']);
+  await page.shoot('with-archives');
+  scavenge(store, 'log-web', '20950');
+  await page.reload();
+  await page.shows(`${WARNINGS}, .total`, /^Warning: log-web: .*\n20,950 events$/);
+});
+
+test('lines appear as text, and what a row shows finds its event', async t => {
+  const bytes = text => ({data_base64: Buffer.from(text, 'latin1').toString('base64')});
+  const rows = [
+    [{data: '"GET /cart" C:\\new\t<b>503'}, '"GET /cart" C:\\new\t<b>503'], [{data: '\x1b[31mfailed\n at C:\\t'}, '\\u001b[31mfailed↵ at C:\\t'],
+    [bytes('caf\xe9 (payment) refused'), 'caf\ufffd (payment) refused'], [{data: 'nul\0here'}, 'nul\\u0000here'],
+    [{data: {'log.level': 'say "no"'}}, '{"log.level":"say \\"no\\""}']];
+  const ids = ['9007199254740992', '9007199254740993'], shown = [...rows.map(([, text]) => text), ...ids.map(id => `{"id":${id}}`)];
+  const store = newStore('lines', [...rows.map(([data]) => event('log', 'Line', data)),
+    ...ids.map(id => `{"stream_id":"log","event_type":"Line","data":{"id":${id}}}`)]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url);
+  await page.shows(DATA, shown.toReversed());
+  for (const [position, search] of [...shown.entries(), [2, 'PAYMENT'], [6, ids[1]], [4, 'log.level']]) {
+    await page.goto(eventsAt(url, {search, category: 'log'}));
+    await page.shows(POSITIONS, [String(position)]);
+  }
+  await page.goto(url + '#/event?position=2');
+  await page.shows('pre.card', [shown[2]]);
+  await page.goto(eventsAt(url, {search: `.data.id? == ${ids[1]}`}));
+  await page.shows(WARNINGS, /# may round/);
+  await page.goto(eventsAt(url, {search: `.data.id? == ${ids[1]} # may round`}));
+  await page.shows(`${WARNINGS}, .task:not([hidden]), .total`, ['2 events']);
+  await page.goto(eventsAt(url, {by: 'id'}));
+  await page.shows('.values .chip', ['(none) 5', ...ids.map(id => `${id} 1`)]);
+  await page.activate('.values .chip', 2);
+  await page.shows(POSITIONS, ['6']);
+
+  await page.goto(eventsAt(url, {by: 'log.level'}));
+  await page.shows(WARNINGS, /write "log\.level"$/);
+  await page.shoot('lines');
+  await page.goto(eventsAt(url, {by: '"log.level"', columns: '"log.level"'}));
+  await page.shows('.values .chip', ['(none) 6', 'say "no" 1']);
+  await page.activate('.values .chip', 1);
+  await page.shows(DATA, ['say "no"']);
+  assert.match(await page.download('.download button', 0), /,"say ""no"""\r?\n$/);
+});
+
+test('a condition that fails on some events lists, counts and saves the others, however large the answer', async t => {
+  const store = newStore('mixed', Array.from({length: 300}, (_, i) =>
+    i % 2 ? event('log', 'Line', {data: 'started'}) : event('order-1', 'Placed', {data: {total: '150', note: 'x'.repeat(3000)}})));
+  const page = await open(t, eventsAt((await serve(t, ['-S', store])).url, {search: '.data.total > 100'}));
+  await page.shows(WARNINGS, /^Warning: .*\[text-order\]\nWarning: events .* are left out: .*failed on 150 events \(first at position 1:.*$/);
+  await page.shows('#problem:not([hidden]), .total', ['150 events']);
+  await page.shows(POSITIONS, /^298\n296\n/);
+  await page.shoot('failed-condition');
+  assert.equal((await page.download('.download button', 1)).trim().split('\n').length, 150);
+  await page.enter('[name=search]', '(.data.total? | tonumber?) > 100');
+  await page.shows(`${WARNINGS}, .task:not([hidden]), .total`, ['150 events']);
+  await page.enter('[name=search]', '.data.total >');
+  await page.shows('#problem:not([hidden])', /missing value/);
+});
+
+test('behind a proxy that replaces Host, the page names two remedies, and both work', async t => {
+  let server = await serve(t, ['-S', shop]), keepsHost = false;
+  const proxy = createServer(({url, headers: {host, ...headers}}, response) => {
+    get(server.url + url.slice(1), {headers: {...headers, ...keepsHost && {host}}},
+      answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).on('error', () => response.destroy());
+  }).listen(0, '127.0.0.1');
+  t.after(() => proxy.close().closeAllConnections());
+  await once(proxy, 'listening');
+  const origin = `http://127.0.0.1:${proxy.address().port}`, page = await open(t, origin + '/#/streams');
+  await page.shows('main', /proxy_set_header Host[^]*--allow-origin/);
+  await eventually(() => page.$eval('#not-started', note => getComputedStyle(note).opacity), '1');
+  await page.shoot('proxy');
+  keepsHost = true;
+  await page.reload();
+  await page.shows(column(1), /^cart-5/);
+  [server, keepsHost] = [await serve(t, ['-S', shop, '--allow-origin', origin]), false];
+  await page.reload();
+  await page.shows(column(1), /^cart-5/);
 });

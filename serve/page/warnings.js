@@ -1,0 +1,67 @@
+// The warnings and hints above the current view: those that come with any answer, and those that a selection is checked for.
+import {el, fill} from './elements.js';
+import {getLines, reports, run} from './requests.js';
+import {task} from './task.js';
+
+// The labels of hints and warnings; see libcore/base/warning.h.
+const LABEL = /^(hint|warning): /;
+const REMOVED = /( \([^()]*\))? \[removed-events\]$/; // with its advice, which names options
+const INVALID_INPUT = 8; // an exit status
+
+let list, rows, archivesAddress;
+
+// Returns an empty list, which replaces that of the previous view.
+export function newWarningList() {
+  [list, rows, archivesAddress] = [el('div.warnings', {ariaLive: 'polite'}), new Map(), undefined];
+  return list;
+}
+
+// A selection is read in parts, which repeat a message with other numbers and examples. The first one stays, until one is
+// about the whole.
+export function showMessage(line, {isOfWhole = false} = {}) {
+  const label = line.match(LABEL)?.[1], isRemoval = REMOVED.test(line);
+  const key = isRemoval ? REMOVED : line.replace(/\b\d+( events?)?|"[^"]*"/g, '');
+  if (!label || rows.has(key) && !isOfWhole) return;
+  if (!rows.has(key)) rows.set(key, list.appendChild(el('p.card')));
+  fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '), line.replace(LABEL, '').replace(REMOVED, '. '),
+    isRemoval && /with-archive(?!=WHERE)/.test(line) && archivesAddress && el('a', {href: archivesAddress}, 'Include archives'));
+}
+
+reports.addEventListener('messages', ({detail: {text, parameters}}) => {
+  for (const line of text.split('\n')) showMessage(line, {isOfWhole: parameters.count});
+});
+
+// Makes a request only for its messages. A refusal is returned and not thrown, because the list of events reports its own.
+async function ask(query, signal) {
+  try {
+    await getLines('events', query, signal);
+    return undefined;
+  } catch (problem) {
+    if (problem.status >= 400 && problem.status < 500) return problem;
+    throw problem;
+  }
+}
+
+// The time is given as `from`, since the server takes an early `since` for a slip, and cannot know that the user wrote -7d.
+const askingForHints = ({since, ...query}) => ({...query, from: since, hints: true});
+
+// Asks what is doubtful about a selection. `withArchives` is the address of the view that includes archives, unless this one does.
+//
+// A condition is also counted over all events, because only a short answer carries the warnings that arise at its end.
+// Returns the control of that task, if there is one.
+export function checkSelection({scope, tests, unguardedSelect}, withArchives, lifetime) {
+  const query = {...scope, ...tests, select: unguardedSelect || tests.select};
+  archivesAddress = withArchives;
+  run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'no-warn': null}, signal));
+  return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
+    const problem = await ask({...query, count: true}, signal);
+    if (problem?.exit_status !== INVALID_INPUT || !problem.output) return; // without a count, the condition has not run at all
+    const reasons = problem.message.split('\n').filter(line => !LABEL.test(line)).map(line => line.replace(/^-*select: /, ''));
+    showMessage(`warning: events that the condition cannot test are left out: ${reasons.join('; ')}`);
+  });
+}
+
+// Asks what else a stream, a type or a key of the metadata may have meant. The search is left out, since it would take another scan.
+export function explainEmptySelection({scope, tests: {type, where}}, lifetime) {
+  run(lifetime, signal => ask({...askingForHints(scope), type, where, limit: 1, fields: 'position'}, signal));
+}
