@@ -52,3 +52,24 @@ s/the age at which backups and signed checkpoints are too old;/how late backups,
 /time: the first time/!s/the smallest number or string at PATH/&; time: the first time/
 /time: the last time/!s/the largest number or string at PATH/&; time: the last time/
 /^option\tesdb-\(archive\|scavenge\)\t/s|default: STORE/archive$|default: that of esdb-stream set, or STORE/archive|
+/^option\tesdb-archive\t/s|default: that of esdb-stream set, or STORE/archive$|default: the store's directories|
+/^option\tesdb-proof\t/s|default: STORE/archive$|default: all of the store's directories|
+s/take event_type, stream_id, event_id, epoch_us, data/take type, stream, id, time, data/
+s/of the data; VALUE is \(a number, true, false, null or text\)$/of the data to \1; or give a JSON object/
+s/of each event that lacks it$/&; or give a JSON object/
+s/in this order, like event_type,data$/in this order, like time,type,data.city/
+s/POSITION\tfrom this position on$/WHERE\tfrom this position of the store, or this TIME of the append, on/
+s/POSITION\t\(up to this position, inclusive\)$/WHERE\t\1/
+/\t--to\t\|"name":"to"/s/up to this position, inclusive/up to this position, or this TIME of the append, inclusive/
+s/from this position on; when following also start, end or a time/from this position or time of the append on; when following also start or end/
+/\t--count-by\t/s/count by type, stream, category, .*/count by type, stream, hour, day, data.city, .../
+s/with \(-*\)count-by: only the N largest groups, by their count or their -*sum/only the N largest groups of \1count-by, or events of \1top-by/
+s/with \(-*\)count-by: rank the groups by this column, like count, mean or p99/with \1top: rank events by a path like .data.ms; with \1count-by: rank groups by a column like mean/
+s/stop when all events that existed at the start are processed/stop after the events that existed at the start/
+/^option\tesdb-tail\t/s/stop at the current end of the store/the same as --once, but only without --name/
+s/verify, restore, delete: print nothing/verify, restore, delete, relocate: print nothing/
+
+# Options that have got a second name.
+s/\t\t--output\tFORMAT\t/\t-o\t--output\tFORMAT\t/
+/^option\tesdb-read\t/s/\t\t--count\t/\t-c\t--count\t/
+/^option\tesdb-tail\t/s/\t-f\t\t\tignored, for compatibility .*/\t-f\t--follow\t\twait for new events; this is the default/
