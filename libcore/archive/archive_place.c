@@ -16,6 +16,7 @@
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 
 #define LIST_MAX (256u << 20) /* maximum size of a command's list */
@@ -26,6 +27,9 @@
 #define PART ".esdb-part" /* ends the name of one that esdb-rclone is uploading */
 #define WRITER_DIGITS 16  /* the random hexadecimal digits in both names */
 #define POLL_MS 20        /* interval for retrying the lock */
+
+/* The top of a disk has this directory, which only root may list. It is no stream's, because a key has no '+'. */
+#define LOST_AND_FOUND "lost+found"
 
 /* The store's own folder is a file of the store, as far as an error is concerned. Other locations are not. */
 static const char *file_in_store(const esdb_archive *a) {
@@ -42,15 +46,22 @@ static int fail_missing(const esdb_archive *a, const char *key, struct esdb_erro
 
 /* ---- opening ---- */
 
+/* Unlike es_adopt_directory(), this fails if the owner cannot be set, since the store's owner could not use the folder. */
+static int own_like_store(const esdb *db, int dir) {
+    struct stat st;
+    const int rc = es_fstat(db->dir, &st);
+    return rc < 0 ? rc : es_own_directory_like(dir, &st);
+}
+
 /* Creates a folder durably, with the store's owner and mode, and opens it. An existing one is just opened. */
-static int make_folder(const esdb *db, int parent, const char *name) {
+static int make_folder(const esdb_archive *a, int parent, const char *name) {
     int rc = es_mkdirat(parent, name, 0700);
     if (rc < 0 && rc != -EEXIST)
         return rc;
     int fd = es_opendirat(parent, name);
     if (fd < 0 || rc == -EEXIST)
         return fd;
-    rc = es_adopt_directory(db, fd);
+    rc = a->own ? own_like_store(a->db, fd) : es_adopt_directory(a->db, fd);
     if (rc == 0)
         rc = es_fsync(parent);
     if (rc < 0)
@@ -74,7 +85,7 @@ static int make_named(const esdb_archive *a) {
         name = path;
         parent = es_open_directory(".");
     }
-    int fd = parent < 0 ? parent : make_folder(a->db, parent, name);
+    int fd = parent < 0 ? parent : make_folder(a, parent, name);
     es_close(&parent);
     free(path);
     return fd;
@@ -86,7 +97,7 @@ static int open_folder(const esdb_archive *a, bool make) {
     int fd = a->own ? es_open_trusted(a->db->dir, ES_ARCHIVE_FOLDER) : es_open_directory(a->where);
     if (fd != -ENOENT || !make)
         return fd;
-    fd = a->own ? make_folder(a->db, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
+    fd = a->own ? make_folder(a, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
     return fd == -ELOOP ? -ENOLINK : fd;
 }
 
@@ -332,7 +343,7 @@ static int open_key_folder(const esdb_archive *a, const char *key, bool make, co
     const char *slash;
     for (*name = key; dir >= 0 && (slash = strchr(*name, '/')); *name = slash + 1) {
         snprintf(part, sizeof part, "%.*s", (int)(slash - *name), *name);
-        int next = make ? make_folder(a->db, dir, part) : es_opendirat(dir, part);
+        int next = make ? make_folder(a, dir, part) : es_opendirat(dir, part);
         es_close(&dir);
         dir = next;
     }
@@ -500,7 +511,7 @@ static int on_file(void *context, const char *name) {
 static int on_folder(void *context, const char *name) {
     struct walk *w = context;
     size_t was = strlen(w->path), len = strlen(name);
-    if (was + len + 2 > sizeof w->path || name[0] == '.' || len == 0 ||
+    if (was + len + 2 > sizeof w->path || name[0] == '.' || len == 0 || strcmp(name, LOST_AND_FOUND) == 0 ||
         (w->a->listed && strcmp(name, w->a->listed) != 0))
         return 0;
     snprintf(w->path + was, sizeof w->path - was, "%s%s", was ? "/" : "", name);

@@ -33,7 +33,7 @@ void es_adopt_lock_file(const esdb *db, int fd) {
 int es_adopt_directory(const esdb *db, int dir) {
     struct stat st;
     int rc = es_fstat(db->dir, &st);
-    return rc < 0 ? rc : es_own_directory_like(dir, &st);
+    return rc < 0 ? rc : es_try_to_own_directory_like(dir, &st);
 }
 
 int es_remove_abandoned(int dir, const char *temporary) {

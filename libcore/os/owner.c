@@ -101,6 +101,11 @@ int es_set_directory_mode(int dir, mode_t mode) {
     return es_set_mode(dir, mode & ~(mode_t)S_ISGID);
 }
 
+/* A foreign group gets the rights of others. */
+static mode_t for_foreign_group(mode_t mode) {
+    return (mode & 0707) | (mode & 07) << 3;
+}
+
 int es_own_directory_like(int dir, const struct stat *model) {
     struct stat own;
     mode_t mode = model->st_mode & 07777;
@@ -108,6 +113,13 @@ int es_own_directory_like(int dir, const struct stat *model) {
     if (rc == 0 && es_uid() == 0)
         rc = es_set_owner(dir, model->st_uid, model->st_gid);
     else if (rc == 0 && own.st_gid != model->st_gid && es_set_owner(dir, (uid_t)-1, model->st_gid) < 0)
-        mode = (mode & 0707) | (mode & 07) << 3; /* a foreign group gets the rights of others */
+        mode = for_foreign_group(mode);
     return rc == 0 ? es_set_directory_mode(dir, mode | 0700) : rc;
+}
+
+int es_try_to_own_directory_like(int dir, const struct stat *model) {
+    int rc = es_own_directory_like(dir, model);
+    if (is_refusal(rc))
+        rc = es_set_mode(dir, for_foreign_group(model->st_mode) | 0700);
+    return is_refusal(rc) ? 0 : rc;
 }

@@ -30,4 +30,7 @@ int es_set_directory_mode(int dir, mode_t mode);
 /* Gives a new directory the group and mode of the model, and if root calls it, the owner too. */
 int es_own_directory_like(int dir, const struct stat *model);
 
+/* The same on a disk that may refuse owners or modes, as exFAT and NFS do. A refusal is no error. */
+int es_try_to_own_directory_like(int dir, const struct stat *model);
+
 #endif

@@ -46,7 +46,9 @@ bool es_is_in_private_tmp(int dir) {
     const char *source = NULL; /* the fourth field */
     for (int i = 0; i < 4; i++)
         source = strsep(&rest, " ");
-    const bool is_private = source && strstr(source, "/systemd-private-");
+    const bool is_disconnected =
+        rest && strstr(rest, " - tmpfs ") && (strcmp(source, "/tmp") == 0 || strcmp(source, "/var-tmp") == 0);
+    const bool is_private = is_disconnected || (source && strstr(source, "/systemd-private-"));
     free(mount);
     return is_private;
 }
