@@ -15,6 +15,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/leader_time.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/archive/archive_wait.h"
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
@@ -352,6 +353,7 @@ int main(int argc, char **argv) {
     q.r.stream_count = (size_t)args.count;
     q.r.with_bytes = q.dry_run || q.plan;
     q.r.with_own = q.dry_run;
+    es_archive_allow_long_waits();
     cmd_watch_memory();
     int status = cmd_open_store(q.dry_run || q.plan ? ESDB_READ : ESDB_APPEND, &db);
     if (status == 0) {

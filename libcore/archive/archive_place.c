@@ -13,6 +13,7 @@
 
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_set.h"
+#include "libcore/archive/archive_wait.h"
 #include "libcore/base/helper.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
@@ -113,7 +114,7 @@ static int ignore_key(void *context, const char *key) {
 
 /* Locks the folder, because only one process may change archives at a time. */
 static int lock_place(esdb_archive *a) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)a->db->lock_timeout_ms;
+    uint64_t deadline = es_monotonic_ms() + es_archive_wait_ms(a);
     int rc;
     while ((rc = try_locks(a)) == -EAGAIN && es_monotonic_ms() < deadline)
         es_sleep_ms(POLL_MS);
