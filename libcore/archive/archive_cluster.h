@@ -30,6 +30,7 @@ void es_coverage_release(struct es_coverage *c);
 /* Adds versions of a stream, as es_origin_name() names it. The set can be searched again after es_coverage_join(). */
 void es_coverage_put(struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to);
 int es_coverage_join(struct es_coverage *c, struct esdb_error *err);
+bool es_coverage_overlaps(const struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to);
 bool es_coverage_includes(const struct es_coverage *c, const struct es_coverage *part);
 
 /* What the log says about archived versions. */

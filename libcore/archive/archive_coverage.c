@@ -161,6 +161,10 @@ static uint64_t last_uncovered(const struct es_coverage *c, uint64_t stream, uin
     return i < count && r[i].stream == stream ? r[i].from - 1 : VERSION_MAX;
 }
 
+bool es_coverage_overlaps(const struct es_coverage *c, uint64_t stream, uint64_t from, uint64_t to) {
+    return skip_covered(c, stream, from) > from || last_uncovered(c, stream, from) < to;
+}
+
 /* Adds versions of which the set has none. */
 static int insert_range(struct es_coverage *c, struct range added, struct esdb_error *err) {
     const size_t i = find_later(c, added.stream, added.from);

@@ -1,6 +1,11 @@
 #include "libcore/archive/archive_fork.h"
 
+#include <sys/param.h>
+
 #include "libcore/index/bookmark.h"
+#include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
+#include "libcore/stream/origin.h"
 
 /* Finds the frame that precedes one. False: there is none, or it cannot be read. */
 static bool find_previous(esdb *db, const struct es_frame_at *at, struct es_frame_at *out) {
@@ -51,4 +56,71 @@ bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const 
     return e->position < fork->possible_end && es_frame_at(db, e->position, &at, NULL) == 0 &&
            e->epoch_us <= at.frame.last_epoch_us && find_previous(db, &at, &previous) &&
            e->epoch_us >= previous.frame.last_epoch_us;
+}
+
+/* ---- what the store has archived with the same versions ---- */
+
+struct comparison {
+    esdb *db;
+    struct esdb_text stream;
+    struct es_version_range versions;
+    uint64_t fork_position;
+    struct es_coverage *have;
+    struct es_archive_rules rules;
+};
+
+static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_removal *, struct esdb_error *),
+                        struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&c->stream, ESDB_WITH_SYSTEM);
+    struct es_stream_filter only;
+    q.from_version = c->versions.from;
+    q.to_version = c->versions.to;
+    int rc = es_stream_filter_init(&only, &q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(c->db, &only, &q, 0, UINT64_MAX, fn, c, err);
+    es_stream_filter_release(&only);
+    return rc;
+}
+
+static int cover_if_before_fork(void *context, const struct es_removal *r, struct esdb_error *err) {
+    const struct comparison *c = context;
+    (void)err;
+    if (r->archived && r->last_position < c->fork_position)
+        es_coverage_put(c->have, es_origin_name(c->db->settings.user.store_id, c->stream),
+                        MAX(r->first_version, c->versions.from), MIN(r->last_version, c->versions.to));
+    return 0;
+}
+
+int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                          struct es_version_range versions, struct es_coverage *c, struct esdb_error *err) {
+    struct comparison x = {
+        .db = db, .stream = stream, .versions = versions, .fork_position = fork->certain_end, .have = c};
+    const int rc = each_removal(&x, cover_if_before_fork, err);
+    return rc < 0 ? rc : es_coverage_join(c, err);
+}
+
+static int stop_if_lacking(void *context, const struct es_removal *r, struct esdb_error *err) {
+    const struct comparison *c = context;
+    struct es_archive_entry e = {.stream_len = c->stream.len,
+                                 .from = MAX(r->first_version, c->versions.from),
+                                 .to = MIN(r->last_version, c->versions.to)};
+    (void)err;
+    memcpy(e.stream, c->stream.at, c->stream.len);
+    return r->archived && es_coverage_lacks(c->have, &c->rules, &e) ? ESDB_END : 0;
+}
+
+bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                                struct es_version_range versions, struct es_coverage *have) {
+    struct comparison c = {.db = db, .stream = stream, .versions = versions, .have = have};
+    assert(stream.len <= FMT_STREAM_NAME_MAX);
+    if (fork->certain_end == 0)
+        return true;
+    int rc = es_archive_rules_load(db, &c.rules, NULL);
+    if (rc == 0)
+        rc = es_archive_fork_cover(db, fork, stream, versions, have, NULL);
+    if (rc == 0)
+        rc = each_removal(&c, stop_if_lacking, NULL);
+    es_archive_rules_release(&c.rules);
+    return rc != 0;
 }

@@ -5,7 +5,8 @@
 #ifndef ES_ARCHIVE_FORK_H
 #define ES_ARCHIVE_FORK_H
 
-#include "libcore/archive/archive.h"
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/index/tombstones.h"
 
 struct es_archive_fork {
     uint64_t certain_end;  /* events before this position are shared; 0: no restore explains the other history */
@@ -16,5 +17,15 @@ struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_ma
 
 /* Returns whether an event of that archive is also this store's. False if in doubt. */
 bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e);
+
+/* Adds those of the archive's versions that the store has archived before the fork. The archive has all events that the store had
+ * with them. There may be fewer events than versions, because a restore that cannot tell how long a stream was skips some. */
+int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                          struct es_version_range versions, struct es_coverage *c, struct esdb_error *err);
+
+/* For versions whose events in that archive are not shared: returns whether the store may have archived events of its own with them
+ * that it still expects, and that *have lacks. The archive's key would hide that. Extends *have. True if in doubt. */
+bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                                struct es_version_range versions, struct es_coverage *have);
 
 #endif

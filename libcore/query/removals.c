@@ -9,6 +9,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
 
@@ -56,6 +57,7 @@ bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
 /* ---- summaries ---- */
 
 struct summing {
+    esdb *db;
     struct es_removal sum;
     bool adds_nothing; /* it begins as an empty range after the newest record */
     uint64_t records;  /* earlier ones that it covers */
@@ -65,6 +67,21 @@ struct summing {
  * of those versions would seem to be in another place. */
 static bool has_room_for_own(const struct es_removal *sum, const struct es_removal *earlier) {
     return sum->own_before == 0 || earlier->own_before == 0 || earlier->own_before == sum->own_from;
+}
+
+/* An archive outside the store may go on in the history that a restore has abandoned. Only a record that ends before the restored
+ * position shows a reader that the store has no events of its own with those versions, so it must not join later ones. */
+static bool is_parted_by_restore(const struct summing *s, const struct es_removal *earlier) {
+    const struct es_settings *settings = &s->db->settings;
+    struct es_frame_at first, last;
+    if (!settings->restored || !earlier->archived || earlier->own_before > earlier->last_version ||
+        s->sum.last_position < settings->restored_position)
+        return false;
+    if (earlier->last_position < settings->restored_position)
+        return true;
+    return es_frame_at(s->db, earlier->first_position, &first, NULL) == 0 &&
+           es_frame_at(s->db, s->sum.last_position, &last, NULL) == 0 &&
+           first.frame.incarnation != last.frame.incarnation;
 }
 
 static void add_own_versions(struct es_removal *sum, const struct es_removal *earlier) {
@@ -91,7 +108,8 @@ static int add_earlier(void *context, const struct esdb_event *e) {
                                      .last_epoch_us = r.last_epoch_us,
                                      .archived = r.archived,
                                      .added_version = r.last_version + 1};
-    if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version || !has_room_for_own(&s->sum, &r))
+    if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version || !has_room_for_own(&s->sum, &r) ||
+        is_parted_by_restore(s, &r))
         return ESDB_END;
     s->sum.first_version = r.first_version;
     s->sum.first_position = r.first_position;
@@ -103,27 +121,27 @@ static int add_earlier(void *context, const struct esdb_event *e) {
     return r.replaced_position > 0 ? ESDB_END : 0;
 }
 
-static int add_all_earlier(esdb *db, struct summing *s) {
+static int add_all_earlier(struct summing *s) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, s->sum.stream);
     const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
-    return es_each_event(db, &q, add_earlier, s, NULL);
+    return es_each_event(s->db, &q, add_earlier, s, NULL);
 }
 
 bool es_removal_sum_up(esdb *db, struct esdb_text stream, struct es_removal *out) {
-    struct summing s = {.sum.stream = stream, .adds_nothing = true};
-    if (add_all_earlier(db, &s) < 0 || s.records <= ES_SUMMARY_RECORDS)
+    struct summing s = {.db = db, .sum.stream = stream, .adds_nothing = true};
+    if (add_all_earlier(&s) < 0 || s.records <= ES_SUMMARY_RECORDS)
         return false;
     *out = s.sum;
     return true;
 }
 
 void es_removal_summarize(esdb *db, struct es_removal *r) {
-    struct summing s = {.sum = *r};
+    struct summing s = {.db = db, .sum = *r};
     s.sum.added_version = r->first_version;
     s.sum.added_position = r->first_position;
     s.sum.added_epoch_us = r->first_epoch_us;
-    if (add_all_earlier(db, &s) == 0 && s.records >= ES_SUMMARY_RECORDS)
+    if (add_all_earlier(&s) == 0 && s.records >= ES_SUMMARY_RECORDS)
         *r = s.sum;
 }
 

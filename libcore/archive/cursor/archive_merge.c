@@ -28,6 +28,8 @@ struct run {
     struct es_time_trail earlier; /* what precedes the archive, if an event inherits from there */
     char *name;                   /* only if the events of its other history are left out; owned */
     struct es_archive_fork fork;
+    const struct es_archived_stream *stream;
+    struct es_version_range omitted; /* spans the wanted events of the other history so far; from > to: none */
 };
 
 struct es_archive_merge {
@@ -350,13 +352,24 @@ static int advance(struct es_archive_merge *m, struct run *r, struct esdb_error 
     return rc;
 }
 
-/* An event of another history is reported if it stands where this store has removed one. Otherwise nothing is missing, and after a
- * restore it is no surprise either. */
+/* Events of another history are reported if no restore explains them, or if they stand where the store's own are missing. */
+static void judge_omitted(struct es_archive_merge *m, const struct run *r) {
+    struct es_coverage own = {0};
+    if (r->omitted.from > r->omitted.to)
+        return;
+    es_archived_stream_cover_own(r->stream, r->omitted, &own);
+    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, r->omitted, &own))
+        note_other_history(m, r->name);
+    es_coverage_release(&own);
+}
+
 static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, struct es_sifting *x,
                    enum es_archive_owner owner, struct esdb_error *err) {
     struct run *r = calloc(1, sizeof *r);
     if (!r)
         return es_fail(err, -ENOMEM, "archives");
+    r->stream = s;
+    r->omitted = (struct es_version_range){UINT64_MAX, 0};
     r->events = x->kept;
     x->kept = (struct es_spooled){0};
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && m->sieve.q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) {
@@ -442,6 +455,8 @@ static int pass_taken(struct es_archive_merge *m, struct esdb_error *err) {
     struct run *r = es_heap_top(&m->runs)->item;
     const int rc = advance(m, r, err);
     m->has_taken = false;
+    if (rc == ESDB_END)
+        judge_omitted(m, r);
     if (rc == 0)
         es_heap_change_top(&m->runs, es_rank(&m->sieve.q, r->head.position));
     else
@@ -477,7 +492,8 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
     *verdict = ES_VERDICT_NO;
     if (r->name && !es_archive_fork_shares(m->sieve.db, &r->fork, out)) {
         if (r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
-            note_other_history(m, r->name);
+            r->omitted =
+                (struct es_version_range){MIN(r->omitted.from, out->version), MAX(r->omitted.to, out->version)};
     } else if (!m->has_position || out->position != m->position) {
         m->has_position = true;
         m->position = out->position;

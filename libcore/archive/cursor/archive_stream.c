@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_cluster.h"
 #include "libcore/base/each.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/link_stream.h"
@@ -62,6 +63,18 @@ static bool has_other_history(const struct es_archived_stream *s, uint64_t trunc
         es_archive_manifest_release(&m);
     }
     return found;
+}
+
+void es_archived_stream_cover_own(const struct es_archived_stream *s, struct es_version_range range,
+                                  struct es_coverage *c) {
+    for (const struct es_stream_archive *a = s->archives; a < s->archives + s->count; a++) {
+        struct es_archive_manifest m;
+        if (a->is_gone || a->listed.to < range.from || a->listed.from > range.to)
+            continue;
+        if (peek(&a->listed, &m) == ES_ARCHIVE_OWN)
+            es_coverage_put(c, s->hidden.origin, a->listed.from, a->listed.to);
+        es_archive_manifest_release(&m);
+    }
 }
 
 static int by_last_version_descending(const void *a, const void *b) {
