@@ -110,6 +110,49 @@ int es_archive_check_inherited(esdb *db, const char *where, struct esdb_error *e
     return verdict;
 }
 
+static int stop_unless_foreign(void *location, const char *key) {
+    struct es_archive_entry e;
+    return es_archive_entry_parse(key, &e, NULL) < 0 || es_archive_is_foreign(location, key) ? 0 : -EEXIST;
+}
+
+/* True if in doubt, as for a disk that is not mounted. */
+static bool may_have_archives(esdb *db, const char *directory) {
+    esdb_archive *a;
+    if (es_archive_check_directory(db, directory, NULL) != 0 ||
+        esdb_archive_open(db, directory, ESDB_READ, &a, NULL) != 0)
+        return directory[0] == '/';
+    const int rc = es_archive_keys(a, stop_unless_foreign, a, NULL);
+    esdb_archive_close(a);
+    return rc != 0;
+}
+
+static int note_if_inherited(esdb *db, const struct es_archive_policies *all, const struct es_archive_policy *p,
+                             struct esdb_error *err) {
+    struct es_archive_notes notes;
+    char *place = es_archive_canonical(p->directory);
+    if (!place)
+        return es_fail(err, -ENOMEM, "%s", p->directory);
+    int rc = es_archive_notes_load(db, &notes, err);
+    if (rc == 0 && !es_archive_place_find(&notes, place) && find_inherited(db, all, place) &&
+        may_have_archives(db, p->directory))
+        rc = es_archive_append_move(db, place, p->position, err);
+    es_archive_notes_release(&notes);
+    free(place);
+    return rc;
+}
+
+int es_archive_note_inherited(esdb *db, struct esdb_error *err) {
+    struct es_archive_policies all;
+    if (!db->settings.restored || !(db->flags & ESDB_APPEND))
+        return 0;
+    int rc = es_archive_policies_load(db, &all, err);
+    for (ES_EACH(es_archive_policy, p, all.in_force))
+        if (rc == 0 && p->directory)
+            rc = note_if_inherited(db, &all, p, err);
+    es_archive_policies_release(&all);
+    return rc;
+}
+
 bool es_archive_may_leave(esdb *db, const char *where) {
     struct es_archive_notes notes;
     (void)es_archive_notes_load(db, &notes, NULL);

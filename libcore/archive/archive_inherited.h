@@ -10,6 +10,10 @@
 /* Checks a location that the user has not named, before it is changed. ESDB_ECONFLICT, with the remedies: it is inherited. */
 int es_archive_check_inherited(esdb *db, const char *where, struct esdb_error *err);
 
+/* Before an erasure: records the inherited directories that may have archives of the store. The original may have written its first
+ * one after the backup, and an erasure asks only for recorded locations. */
+int es_archive_note_inherited(esdb *db, struct esdb_error *err);
+
 /* Returns whether the store may leave a recorded location to its original: it was recorded before the latest restore, and no
  * policy names it any more. */
 bool es_archive_may_leave(esdb *db, const char *where);

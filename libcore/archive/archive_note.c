@@ -115,6 +115,9 @@ int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error 
 int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err) {
     struct es_buffer data = {0};
     char hash[ES_PLACE_HASH_ROOM];
+    const int rc = append_place(db, where, err);
+    if (rc < 0)
+        return rc;
     es_put_object(&data, NULL);
     es_put_string(&data, "place", es_place_hash(where, hash));
     es_put_number(&data, "since", since);

@@ -63,10 +63,19 @@ static int check_examined(esdb *db, const struct es_tombstones *tombstones, cons
     return rc;
 }
 
+static int note_inherited_if_closed(esdb *db, const struct es_tombstones *tombstones, struct esdb_error *err) {
+    uint64_t end = 0;
+    const int rc = db->settings.restored ? find_closings(db, tombstones, &end, err) : 0;
+    return rc == 0 && end > db->settings.restored_position ? es_archive_note_inherited(db, err) : rc;
+}
+
 int es_archives_check_examined(esdb *db, const struct es_tombstones *tombstones, struct esdb_error *err) {
     struct esdb_error why = {0};
     uint64_t unrecorded;
-    int rc = check_examined(db, tombstones, NULL, &unrecorded, &why);
+    int rc = note_inherited_if_closed(db, tombstones, err);
+    if (rc < 0)
+        return rc;
+    rc = check_examined(db, tombstones, NULL, &unrecorded, &why);
     int noted = rc == ESDB_EINCOMPLETE && unrecorded ? es_archive_note_position(db, NULL, unrecorded, err) : 0;
     return noted < 0 ? noted : es_pass_on(err, rc, &why);
 }

@@ -12,6 +12,7 @@
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_erase.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
@@ -273,7 +274,7 @@ static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *e
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
     for (esdb_archive *a = db->archives; a; a = a->next)
         (void)es_archive_note_reach(a, NULL);
-    return 0;
+    return es_archive_note_inherited(db, err);
 }
 
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,

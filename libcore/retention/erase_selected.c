@@ -7,6 +7,7 @@
 
 #include "format/text/utf8.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/shell_word.h"
@@ -343,7 +344,9 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     hidden_too.flags |= ES_WITH_HIDDEN;
     if (q->type_count > 0)
         warn_of_former_types(db, q);
-    int rc = find_logged(&s, &hidden_too, err);
+    int rc = es_archive_note_inherited(db, err);
+    if (rc == 0)
+        rc = find_logged(&s, &hidden_too, err);
     if (rc == 0 && db->flags & ESDB_APPEND)
         (void)es_archives_gather(db, &x->gap);
     if (rc == 0)
