@@ -9,7 +9,8 @@
 
 static const struct es_option options[] = {
     {0, "archive", "WHERE", .help = "a directory, exec:CMD or file:URL; default: the store's directories"},
-    {'q', "quiet", NULL, "verify, restore, delete: print nothing", .actions = "verify, restore and delete"},
+    {'q', "quiet", NULL, "verify, restore, delete, relocate: print nothing",
+     .actions = "verify, restore, delete and relocate"},
     {0, "lost", NULL, "delete: record the KEYs, or the whole --archive location, as lost", .actions = "delete",
      .flags = ES_SINCE_0_4},
     {0, "before", "TIME", "delete: the archives of STREAMs that end before TIME, such as -365d", .actions = "delete",
@@ -56,6 +57,7 @@ static const struct cmd_tool tool = {
                 "delete KEY...\n"
                 "delete --before TIME [options] STREAM...\n"
                 "delete --lost --archive WHERE\n"
+                "relocate OLD NEW\n"
                 "parse-key KEY...",
     .summary = "read, verify and restore archived events",
     .main_options = "archive into new-times all type since json store",
@@ -82,12 +84,14 @@ static const struct cmd_tool tool = {
         "read prints events like esdb-read; esdb-read --with-archive merges them with those in the store.\n"
         "restore appends the events with their original versions. The stream must end just before them, or not\n"
         "exist; otherwise exit 3. exists only sets the exit status.\n"
+        "relocate moves no file. After you have moved the archives, it verifies NEW and changes the policies.\n"
         "exec:CMD runs CMD put KEY, get KEY, list, delete KEY or exists KEY: see esdb-archive(1).",
     .groups = groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 
-static const char *const actions[ACTIONS] = {"list", "read", "verify", "restore", "exists", "delete", "parse-key"};
+static const char *const actions[ACTIONS] = {"list",   "read",   "verify",   "restore",
+                                             "exists", "delete", "relocate", "parse-key"};
 
 /* Earlier versions accepted these options, so they are not refused. */
 static void warn_of_filters(const struct es_option *group) {
@@ -123,6 +127,13 @@ static void check_delete_old(struct cmd_archive_request *r, char **streams, int 
     cmd_select(&r->q, streams, count);
 }
 
+static void check_relocate(const struct cmd_archive_request *r, char **locations, int count) {
+    if (count != 2 || !locations[0][0] || !locations[1][0])
+        cmd_usage_error("relocate takes two locations: OLD NEW");
+    if (r->archive || r->json || cmd_selection_given(0) || cmd_has("grep") || cmd_has("log-time"))
+        cmd_usage_error("relocate cannot be used with --archive, --json or filters");
+}
+
 static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     r->action = (enum cmd_archive_action)CMD_FIND_ACTION(args, actions);
     int count = args->count - 1;
@@ -131,6 +142,10 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     bool is_table = r->action == LIST && cmd_csv_is_chosen() && !cmd_output_is_shaped();
     if (r->action != READ && cmd_output_given() && !is_table)
         cmd_usage_error("an output option can only be used with read, not with %s", name);
+    if (r->action == RELOCATE) {
+        check_relocate(r, args->operands + 1, count);
+        return;
+    }
     if (r->before) {
         check_delete_old(r, args->operands + 1, count);
         return;
@@ -185,6 +200,8 @@ int main(int argc, char **argv) {
     r.json = r.json || !cmd_stdout()->terminal;
     if (r.action == PARSE_KEY)
         return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));
+    if (r.action == RELOCATE)
+        return cmd_finish(cmd_archive_relocate(&r, args.operands[1], args.operands[2]));
     if (cmd_has("lost"))
         return cmd_finish(cmd_archive_give_up(&r, args.operands + 1, args.count - 1));
     if (r.action == READ) {

@@ -149,7 +149,7 @@ if not set -q __esdb_completed
     complete -c esdb-sub -n '__fish_seen_subcommand_from parked' -a 'list show retry drop'
     complete -c esdb-sub -a '(__esdb_listed esdb-sub name)'
     complete -c esdb-proof -n __fish_use_subcommand -a 'start checkpoint verify prove check'
-    complete -c esdb-archive -n __fish_use_subcommand -a 'list read verify restore exists delete parse-key'
+    complete -c esdb-archive -n __fish_use_subcommand -a 'list read verify restore exists delete relocate parse-key'
     complete -c esdb-archive -a '(__esdb_archives)'
     complete -c esdb-snapshot -n __fish_use_subcommand -a 'save load list exists delete prune'
     complete -c esdb-cluster -n __fish_use_subcommand -a 'status members health check wait watch transfer invite revoke add remove replace finalize'

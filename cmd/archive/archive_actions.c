@@ -7,6 +7,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/archive/archive_moved.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/cursor/archive_read.h"
 #include "libcore/base/shell_word.h"
@@ -339,6 +340,19 @@ static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esd
             es_warn(ES_WARN_MISSING_ARCHIVES, "%s: was deleted from %s, but a copy remains in %s", key, where,
                     m->location->where);
     return rc;
+}
+
+int cmd_archive_relocate(const struct cmd_archive_request *r, const char *from, const char *to) {
+    struct esdb_error err = {0};
+    esdb *db;
+    int status = cmd_open_store(ESDB_APPEND, &db);
+    if (status != 0)
+        return status;
+    status = cmd_report(es_archive_relocate(db, from, to, &err), &err);
+    if (status == 0)
+        tell_done(r, to, "verified and recorded");
+    cmd_leave_store(db);
+    return status;
 }
 
 /* Deletes an archive, or gives it up if it is missing. */

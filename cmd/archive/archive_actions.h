@@ -4,7 +4,7 @@
 
 #include "cmd/common/cmd.h"
 
-enum cmd_archive_action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, PARSE_KEY, ACTIONS };
+enum cmd_archive_action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, RELOCATE, PARSE_KEY, ACTIONS };
 
 /* The parsed command line. */
 struct cmd_archive_request {
@@ -30,6 +30,8 @@ int cmd_archive_report_left_out(int rc, const struct esdb_error *why, bool has_f
 
 /* Returns whether there is an archive of the query's streams (NULL: all). */
 bool cmd_archive_has_any(esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
+
+int cmd_archive_relocate(const struct cmd_archive_request *r, const char *from, const char *to);
 
 /* delete --before */
 int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r);

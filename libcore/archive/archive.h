@@ -23,6 +23,8 @@
  *   archive_delete.c     deletes an archive on purpose
  *   archive_expiry.c     deletes the archives that are older than a time
  *   archive_give_up.c    records that a lost archive or place is not expected any more
+ *   archive_moved.c      records that archives were moved to another place
+ *   archive_relocate.c   does that on request, and changes the policies
  *   archive_verify.c     reports an audit as the findings of a verification
  *
  * archive_cluster.h has what a replicated store needs besides. */
@@ -324,12 +326,9 @@ struct es_archive_reach *es_archive_reach_find(const struct es_archive_notes *n,
 int es_archive_append_reach(esdb *db, const struct es_archive_reach *r, struct esdb_error *err);
 int es_archive_append_lost_place(esdb *db, const char *where, struct esdb_error *err);
 
-/* Records that a recorded place has taken over archives that were written after the position `since`. */
+/* Records a place, and that it has taken over archives that were written after the position `since`. */
 int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct esdb_error *err);
 
-/* Before the recorded place `from` is given up: records the place `to` (NULL: the store's own folder), if that has some of its
- * archives. Otherwise they would count as missing, and erasures would not ask for them. `from` may be the store's own folder. */
-int es_archive_note_move(esdb *db, const char *from, const char *to, struct esdb_error *err);
 int es_archive_append_moved_out(esdb *db, uint64_t stream, uint64_t from, uint64_t to, struct esdb_error *err);
 int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, struct esdb_error *err);
 

@@ -1,6 +1,6 @@
 /* archive_delete.c: deletes an archive on purpose, and records that, so that it does not count as missing. In a cluster,
  * the record also makes the other nodes delete their copies, and keeps them from sending one back. */
-#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
 
@@ -63,19 +63,24 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
 
 /* For an archive that no node copies: gives up only those versions that no remaining archive has. */
 static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
-    struct es_coverage remaining = {0};
+    struct es_evidence remaining = {0};
     struct es_archive_rules rules;
     struct es_archive_entry lost = *e;
+    if (es_archive_is_mirror(a, ES_ARCHIVE_STREAM(e)))
+        return;
+    es_evidence_want(&remaining, a->db, e);
     int rc = es_archive_rules_load(a->db, &rules, NULL);
     if (rc == 0)
-        rc = es_coverage_add_others(&remaining, a, e->key, NULL);
-    while (rc == 0 && es_coverage_narrow(&remaining, &rules, &lost)) {
+        rc = es_evidence_gather(&remaining, a, e->key, NULL);
+    if (rc == 0 && !es_archive_is_in_store(a))
+        rc = es_evidence_gather_elsewhere(&remaining, a->db, a->where, NULL, NULL);
+    while (rc == 0 && es_coverage_narrow(&remaining.verified, &rules, &lost)) {
         rc = record(a->db, &lost, false, NULL);
         lost.from = lost.to + 1;
         lost.to = e->to;
     }
     es_archive_rules_release(&rules);
-    es_coverage_release(&remaining);
+    es_evidence_release(&remaining);
 }
 
 /* Deleting needs no write access to the store; without it, readers later report the archive as missing. But an archive

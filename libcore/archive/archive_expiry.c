@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/base/each.h"
@@ -74,9 +75,9 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
 }
 
 /* Times do not decrease within a stream, so the archives that end after a young one are not opened. */
-static int judge_all(struct es_expiry *x, size_t count, struct esdb_error *err) {
+static int judge_all(struct es_expiry *x, struct esdb_error *err) {
     const struct es_archive_entry *young = NULL;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < x->entry_count; i++) {
         const struct es_archive_entry *e = &x->entries[i];
         const struct esdb_text stream = ES_ARCHIVE_STREAM(e);
         const bool is_younger = young && fmt_text_equal(ES_ARCHIVE_STREAM(young), stream) && e->to >= young->to;
@@ -85,10 +86,8 @@ static int judge_all(struct es_expiry *x, size_t count, struct esdb_error *err) 
             return verdict;
         if (verdict == YOUNG)
             young = e;
-        if (verdict == YOUNG || is_younger)
-            es_coverage_put(&x->kept, name_of(x, e), e->from, e->to);
     }
-    return es_coverage_join(&x->kept, err);
+    return 0;
 }
 
 static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *err) {
@@ -103,7 +102,6 @@ static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err) {
     esdb_archive *a = x->location;
     struct es_stream_filter streams;
-    size_t count = 0;
     if (!a->own && !a->command && a->dir < 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
     int rc = x->may_be_empty ? 0 : es_archive_check_vanished(a, err);
@@ -111,20 +109,17 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
         rc = es_stream_filter_init(&streams, q, err);
     if (rc != 0)
         return rc;
-    rc = es_archive_entries(a, &streams, &x->entries, &count, err);
+    rc = es_archive_entries(a, &streams, &x->entries, &x->entry_count, err);
     es_stream_filter_release(&streams);
     if (rc == 0)
         rc = es_archive_rules_load(a->db, &x->rules, err);
-    if (rc == 0 && !es_archive_is_in_store(a))
-        rc = cover_own_folder(a->db, &x->kept, err);
-    return rc == 0 ? judge_all(x, count, err) : rc;
+    return rc == 0 ? judge_all(x, err) : rc;
 }
 
 void es_expiry_release(struct es_expiry *x) {
     es_buffer_release(&x->old);
     es_buffer_release(&x->of_other_history);
     es_archive_rules_release(&x->rules);
-    es_coverage_release(&x->kept);
     free(x->entries);
 }
 
@@ -148,16 +143,45 @@ static struct es_archive_deletion deletion_of(const struct es_expiry *x, const s
     return d;
 }
 
+/* Backups and other nodes expect in the store's own folder what was archived there, so a copy elsewhere cannot replace that. */
+static int find_remaining(const struct es_expiry *x, struct es_evidence *remaining, struct esdb_error *err) {
+    esdb_archive *a = x->location;
+    const struct es_old_archive *next = (const void *)x->old.at;
+    size_t left = x->old.len / sizeof *next;
+    if (left == 0)
+        return 0;
+    for (ES_EACH(es_old_archive, old, x->old))
+        es_evidence_want(remaining, a->db, old->entry);
+    int rc = es_coverage_join(&remaining->wanted, err);
+    for (const struct es_archive_entry *e = x->entries; rc == 0 && e < x->entries + x->entry_count; e++) {
+        if (left > 0 && next->entry == e) {
+            next++;
+            left--;
+        } else {
+            rc = es_evidence_examine(remaining, a, e, err);
+        }
+    }
+    if (rc == 0)
+        rc = es_coverage_join(&remaining->verified, err);
+    return rc < 0 || es_archive_is_in_store(a) ? rc
+                                               : es_evidence_gather_elsewhere(remaining, a->db, a->where, NULL, err);
+}
+
 /* The versions of a duplicate are still expected in the archive that remains. */
 static int record(const struct es_expiry *x, bool is_copied, struct esdb_error *err) {
     struct es_buffer deletions = {0};
+    struct es_evidence remaining = {0};
+    int rc = find_remaining(x, &remaining, err);
     for (ES_EACH(es_old_archive, old, x->old)) {
         const struct es_archive_deletion d = deletion_of(x, old, is_copied);
-        if (es_coverage_lacks(&x->kept, &x->rules, old->entry))
+        if (rc == 0 && es_coverage_lacks(&remaining.verified, &x->rules, old->entry) &&
+            !es_archive_is_mirror(x->location, ES_ARCHIVE_STREAM(old->entry)))
             es_buffer_add(&deletions, &d, sizeof d);
     }
-    const int rc =
-        deletions.failed ? es_fail(err, -ENOMEM, "archives") : es_expired_ranges_add(x->location->db, &deletions, err);
+    if (rc == 0)
+        rc = deletions.failed ? es_fail(err, -ENOMEM, "archives")
+                              : es_expired_ranges_add(x->location->db, &deletions, err);
+    es_evidence_release(&remaining);
     es_buffer_release(&deletions);
     return rc;
 }

@@ -25,7 +25,7 @@ struct es_expiry {
     struct es_buffer of_other_history; /* the same; they are as old, but are kept */
     struct es_archive_rules rules;
     struct es_archive_entry *entries;
-    struct es_coverage kept;
+    size_t entry_count;
 };
 
 /* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */

@@ -7,6 +7,7 @@
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/archive/archive_moved.h"
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
@@ -98,17 +99,22 @@ int es_archive_give_up(esdb *db, const struct es_archive_audit *audit, const cha
 
 /* ---- places ---- */
 
-/* Finds the record of a place. One whose path now leads there through a symbolic link comes first. The caller frees *out. */
-static int find_recorded(esdb *db, const char *place, char **out, struct esdb_error *err) {
-    struct es_archive_notes notes;
-    int rc = es_archive_notes_load(db, &notes, err);
-    const struct es_archive_place *found = es_archive_place_find(&notes, place);
-    for (ES_EACH(es_archive_place, p, notes.places)) {
+const struct es_archive_place *es_archive_place_leading_to(const struct es_archive_notes *notes, const char *place) {
+    const struct es_archive_place *found = es_archive_place_find(notes, place);
+    for (ES_EACH(es_archive_place, p, notes->places)) {
         char *now = es_archive_canonical(p->where);
         if (now && strcmp(now, place) == 0 && strcmp(p->where, place) != 0)
             found = p;
         free(now);
     }
+    return found;
+}
+
+/* The caller frees *out. */
+static int find_recorded(esdb *db, const char *place, char **out, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    int rc = es_archive_notes_load(db, &notes, err);
+    const struct es_archive_place *found = es_archive_place_leading_to(&notes, place);
     *out = rc == 0 && found ? strdup(found->where) : NULL;
     if (rc == 0 && !found)
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: the store has no record of archives in this location", place);
@@ -195,6 +201,19 @@ static int give_up_recorded(esdb *db, const struct es_audit_request *request, co
         rc = es_archive_append_lost_place(db, place, err);
     if (rc == 0 && awaited)
         warn_of_erasure(place);
+    return rc;
+}
+
+int es_archive_leave_place(esdb *db, const char *place, bool leads_to_successor, struct esdb_error *err) {
+    const int awaited = is_awaited(db, NULL, place, err);
+    if (awaited < 0)
+        return awaited;
+    int rc = leads_to_successor ? 0 : check_lost(db, place, err);
+    if (rc == 0)
+        rc = es_archive_append_lost_place(db, place, err);
+    if (rc == 0 && awaited)
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "%s: an erasure had yet to search these archives; repeat it in their new location", place);
     return rc;
 }
 

@@ -1,68 +1,38 @@
-/* archive_moved.c: notices that the archives of a place that is given up are in another one. ARCHIVE.md section 8. */
+#include "libcore/archive/archive_moved.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/archive/archive_cluster.h"
 #include "libcore/base/each.h"
 #include "libcore/stream/origin.h"
 
-struct move {
-    const struct es_archive_rules *rules;
-    const struct es_archive_place *from, *to; /* to: NULL if it is not recorded */
-    struct es_coverage arrived;               /* the versions in the new place */
-};
-
-static int stop_if_moved(void *context, const struct es_archive_gap *expected, struct esdb_error *err) {
-    const struct move *m = context;
-    struct es_archive_entry absent = expected->versions;
-    (void)err;
-    if (!es_archive_gap_may_be_in(expected, m->from) || (m->to && es_archive_gap_may_be_in(expected, m->to)))
-        return 0;
-    const bool lacks_all = es_coverage_narrow(&m->arrived, m->rules, &absent) &&
-                           absent.from == expected->versions.from && absent.to == expected->versions.to;
-    return lacks_all ? 0 : ESDB_END;
-}
-
-/* ESDB_END: the place has archives that nobody would look for there. */
-static int find_moved(esdb_archive *a, struct move *m, struct esdb_error *err) {
-    const struct es_coverage nothing = {0};
+/* Calls fn for the archived versions that the store's own folder lacks. */
+static int each_gap_in_store(const struct es_archive_rules *rules, es_archive_on_gap fn, void *context,
+                             struct esdb_error *err) {
+    struct es_coverage left = {0};
     struct es_buffer keys = {0};
-    int rc = es_key_list_of(a, &keys, err);
+    int rc = es_key_list_of_store(rules->db, &keys, err);
     if (rc == 0)
-        rc = es_coverage_add(&m->arrived, a->db, es_buffer_text(&keys), err);
+        rc = es_coverage_add(&left, rules->db, es_buffer_text(&keys), err);
     if (rc == 0)
-        rc = es_coverage_each_gap(&nothing, m->rules, UINT64_MAX, stop_if_moved, m, err);
-    es_coverage_release(&m->arrived);
+        rc = es_coverage_each_gap(&left, rules, UINT64_MAX, fn, context, err);
+    es_coverage_release(&left);
     es_buffer_release(&keys);
     return rc;
 }
 
-static int note_if_moved(esdb_archive *a, const char *from, const char *to, struct esdb_error *err) {
-    struct es_archive_rules rules;
-    int rc = es_archive_rules_load(a->db, &rules, err);
-    struct move m = {.rules = &rules,
-                     .from = es_archive_place_find(&rules.notes, from),
-                     .to = es_archive_place_find(&rules.notes, to)};
-    if (rc == 0 && m.from && m.from != m.to)
-        rc = find_moved(a, &m, err);
-    if (rc == ESDB_END && (rc = es_archive_note(a, err)) == 0)
-        rc = es_archive_append_move(a->db, to, m.from->since, err);
-    es_archive_rules_release(&rules);
-    return rc;
-}
-
-/* ---- out of the store's own folder ---- */
+/* ---- recording a move ---- */
 
 struct move_out {
     const struct es_archive_rules *rules;
-    struct es_coverage arrived;
+    const struct es_coverage *arrived;
     struct es_buffer ranges; /* struct es_archive_deletion */
 };
 
 static int add_if_arrived(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     struct move_out *m = context;
     const struct es_archive_entry *e = &gap->versions;
-    if (!gap->was_in_store || es_coverage_lacks(&m->arrived, m->rules, e))
+    if (!gap->was_in_store || es_coverage_lacks(m->arrived, m->rules, e))
         return 0;
     const struct es_archive_deletion range = {
         .stream = es_origin_name(m->rules->db->settings.user.store_id, ES_ARCHIVE_STREAM(e)),
@@ -71,47 +41,67 @@ static int add_if_arrived(void *context, const struct es_archive_gap *gap, struc
     return es_buffer_add(&m->ranges, &range, sizeof range) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
 }
 
-static int find_moved_out(esdb_archive *a, struct move_out *m, struct esdb_error *err) {
-    struct es_coverage left = {0};
-    struct es_buffer keys = {0};
-    int rc = es_key_list_of_store(a->db, &keys, err);
-    if (rc == 0)
-        rc = es_coverage_add(&left, a->db, es_buffer_text(&keys), err);
-    if (rc == 0)
-        rc = es_coverage_add_others(&m->arrived, a, "", err);
-    if (rc == 0)
-        rc = es_coverage_each_gap(&left, m->rules, UINT64_MAX, add_if_arrived, m, err);
-    es_coverage_release(&left);
-    es_buffer_release(&keys);
-    return rc;
-}
-
-/* The folder stays in use, so the versions are recorded by range. Backups still expect the others there. */
-static int note_if_moved_out(esdb_archive *a, const char *to, struct esdb_error *err) {
-    struct es_archive_rules rules;
-    struct move_out m = {.rules = &rules};
-    int rc = es_archive_rules_load(a->db, &rules, err);
-    if (rc == 0)
-        rc = find_moved_out(a, &m, err);
-    if (rc == 0 && m.ranges.len > 0 && (rc = es_archive_note(a, err)) == 0)
-        rc = es_archive_append_move(a->db, to, 0, err);
+/* The store's own folder stays in use, so the versions are recorded by range. Backups still expect the others there. */
+static int record_moved_out(const struct es_archive_rules *rules, const struct es_coverage *arrived,
+                            struct esdb_error *err) {
+    struct move_out m = {.rules = rules, .arrived = arrived};
+    int rc = each_gap_in_store(rules, add_if_arrived, &m, err);
     for (ES_EACH(es_archive_deletion, range, m.ranges))
         if (rc == 0)
-            rc = es_archive_append_moved_out(a->db, range->stream, range->from, range->to, err);
+            rc = es_archive_append_moved_out(rules->db, range->stream, range->from, range->to, err);
     es_buffer_release(&m.ranges);
-    es_coverage_release(&m.arrived);
-    es_archive_rules_release(&rules);
     return rc;
 }
 
-/* ---- either kind ---- */
+int es_archive_record_move(const struct es_archive_rules *rules, const struct es_archive_place *from,
+                           const esdb_archive *to, const struct es_coverage *arrived, struct esdb_error *err) {
+    if (arrived->ranges.len == 0 || es_archive_is_in_store(to))
+        return 0;
+    char *place = es_archive_canonical(to->where);
+    if (!place)
+        return es_fail(err, -ENOMEM, "%s", to->where);
+    const int rc = es_archive_append_move(rules->db, place, from ? from->since : 0, err);
+    free(place);
+    return rc < 0 || from ? rc : record_moved_out(rules, arrived, err);
+}
+
+/* ---- noticing one ---- */
+
+struct move {
+    const struct es_archive_rules *rules;
+    const struct es_archive_place *from; /* NULL: the store's own folder */
+    const struct es_archive_place *to;   /* NULL: it is not recorded */
+    struct es_evidence arrived;
+};
+
+/* Wants the versions that nobody would look for in the new place. */
+static int want_if_unexpected(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct move *m = context;
+    const bool may_have_left = m->from ? es_archive_gap_may_be_in(gap, m->from) : gap->was_in_store;
+    (void)err;
+    if (may_have_left && !(m->to && es_archive_gap_may_be_in(gap, m->to)))
+        es_evidence_want(&m->arrived, m->rules->db, &gap->versions);
+    return 0;
+}
 
 static int note_move_to(esdb_archive *a, const char *from, const char *to, struct esdb_error *err) {
-    char *own = es_archive_own_place(a->db);
-    if (!own)
-        return es_fail(err, -ENOMEM, "%s", from);
-    const int rc = strcmp(from, own) == 0 ? note_if_moved_out(a, to, err) : note_if_moved(a, from, to, err);
-    free(own);
+    const struct es_coverage nothing = {0};
+    struct es_archive_rules rules;
+    int rc = es_archive_rules_load(a->db, &rules, err);
+    struct move m = {.rules = &rules,
+                     .from = es_archive_place_find(&rules.notes, from),
+                     .to = es_archive_place_find(&rules.notes, to)};
+    if (rc == 0)
+        rc = m.from ? es_coverage_each_gap(&nothing, &rules, UINT64_MAX, want_if_unexpected, &m, err)
+                    : each_gap_in_store(&rules, want_if_unexpected, &m, err);
+    if (rc == 0)
+        rc = es_evidence_gather(&m.arrived, a, NULL, err);
+    if (rc == 0)
+        rc = es_pass_on(err, m.arrived.fault.code, &m.arrived.fault);
+    if (rc == 0)
+        rc = es_archive_record_move(&rules, m.from, a, &m.arrived.verified, err);
+    es_evidence_release(&m.arrived);
+    es_archive_rules_release(&rules);
     return rc;
 }
 

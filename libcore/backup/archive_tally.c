@@ -1,9 +1,11 @@
 #include "libcore/backup/archive_tally.h"
 
 #include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
+#include "libcore/stream/origin.h"
 
 __attribute__((format(printf, 2, 3))) static void add_warning(struct es_archive_tally *t, const char *format, ...) {
     va_list args;
@@ -76,9 +78,32 @@ static bool is_lacking(struct es_archive_tally *t, const char *key) {
     return !t->has_rules || es_archive_entry_parse(key, &e, NULL) < 0 || es_archive_is_needed(&t->have, &t->rules, &e);
 }
 
+/* A backup runs no command that the log names. Those archives were verified when their move was recorded. */
+static bool has_moved_to_command(const struct es_archive_notes *notes) {
+    for (ES_EACH(es_archive_place, p, notes->places))
+        if (p->since == 0 && fmt_begins(p->where, "exec:"))
+            return true;
+    return false;
+}
+
+static bool is_lost_since_move(const struct es_archive_tally *t, const char *key) {
+    struct es_evidence moved = {0};
+    struct es_archive_entry e;
+    if (es_archive_entry_parse(key, &e, NULL) < 0 || has_moved_to_command(&t->rules.notes))
+        return false;
+    if (!es_coverage_overlaps(&t->rules.moved_out, es_origin_name(t->db->settings.user.store_id, ES_ARCHIVE_STREAM(&e)),
+                              e.from, e.to))
+        return false;
+    es_evidence_want(&moved, t->db, &e);
+    const bool is_lost = es_evidence_gather_elsewhere(&moved, t->db, NULL, NULL, NULL) < 0 ||
+                         es_archive_is_needed(&moved.verified, &t->rules, &e);
+    es_evidence_release(&moved);
+    return is_lost;
+}
+
 bool es_archive_tally_needs(struct es_archive_tally *t, const char *key) {
     struct es_archive_entry e;
-    if (is_lacking(t, key))
+    if (is_lacking(t, key) || is_lost_since_move(t, key))
         return true;
     for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
         if (strcmp(e.key, key) == 0)

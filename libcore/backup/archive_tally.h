@@ -2,7 +2,8 @@
  *
  *   1. A file is checked before it is copied. One that fails is left out, and the backup goes on.
  *   2. A copy from an earlier run stays for as long as events would be lost without it, or the store's file fails
- *      the check. No copy of a permanently deleted stream stays.
+ *      the check. No copy of a permanently deleted stream stays. That of an archive which was moved out of the store stays
+ *      until the archive was verified in its new location.
  *   3. What the backup then lacks is found by an audit, and reported. */
 #ifndef ES_BACKUP_ARCHIVE_TALLY_H
 #define ES_BACKUP_ARCHIVE_TALLY_H

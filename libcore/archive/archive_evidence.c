@@ -1,0 +1,129 @@
+#include "libcore/archive/archive_evidence.h"
+
+#include <stdlib.h>
+
+#include "libcore/archive/archive_fork.h"
+#include "libcore/archive/archive_policy_places.h"
+#include "libcore/archive/locations/locations.h"
+#include "libcore/base/each.h"
+#include "libcore/stream/origin.h"
+
+static uint64_t name_of(const esdb *db, const struct es_archive_entry *e) {
+    return es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+}
+
+void es_evidence_want(struct es_evidence *v, const esdb *db, const struct es_archive_entry *versions) {
+    es_coverage_put(&v->wanted, name_of(db, versions), versions->from, versions->to);
+}
+
+void es_evidence_release(struct es_evidence *v) {
+    es_coverage_release(&v->wanted);
+    es_coverage_release(&v->verified);
+}
+
+/* ---- one archive ---- */
+
+struct shared_part {
+    esdb *db;
+    struct es_archive_fork fork;
+    uint64_t before; /* the version after that of the last shared event */
+};
+
+static int note_if_shared(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
+    struct shared_part *part = context;
+    (void)line, (void)err;
+    if (es_archive_fork_shares(part->db, &part->fork, e))
+        part->before = e->version + 1;
+    return 0;
+}
+
+static int add_shared_part(struct es_evidence *v, esdb_archive *a, const struct es_archive_entry *e,
+                           const struct es_archive_manifest *m, struct esdb_error *err) {
+    struct shared_part part = {a->db, es_archive_fork_find(a->db, m), 0};
+    struct es_archive_manifest again;
+    const int rc = es_archive_load(a, e->key, note_if_shared, &part, &again, err);
+    es_archive_manifest_release(&again);
+    if (rc < 0)
+        return rc;
+    if (part.before > e->from)
+        es_coverage_put(&v->verified, name_of(a->db, e), e->from, part.before - 1);
+    return es_archive_fork_cover(a->db, &part.fork, ES_ARCHIVE_STREAM(e), (struct es_version_range){e->from, e->to},
+                                 &v->verified, err);
+}
+
+int es_evidence_examine(struct es_evidence *v, esdb_archive *a, const struct es_archive_entry *e,
+                        struct esdb_error *err) {
+    struct es_archive_manifest m;
+    struct esdb_error why = {0};
+    if (!es_coverage_overlaps(&v->wanted, name_of(a->db, e), e->from, e->to))
+        return 0;
+    int rc = es_archive_load(a, e->key, NULL, NULL, &m, &why);
+    if (rc == 0 && es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN)
+        es_coverage_put(&v->verified, name_of(a->db, e), e->from, e->to);
+    else if (rc == 0 && es_archive_is_of(a->db, &m))
+        rc = add_shared_part(v, a, e, &m, &why);
+    es_archive_manifest_release(&m);
+    if (es_is_shortage(rc))
+        return es_pass_on(err, rc, &why);
+    if (rc != ESDB_ENOTFOUND)
+        es_pass_on(&v->fault, rc, &why);
+    return 0;
+}
+
+/* ---- locations ---- */
+
+int es_evidence_gather(struct es_evidence *v, esdb_archive *a, const char *except, struct esdb_error *err) {
+    struct es_buffer list = {0};
+    struct es_archive_entry e;
+    int rc = es_coverage_join(&v->wanted, err);
+    if (rc == 0)
+        rc = es_key_list_of(a, &list, err);
+    for (struct esdb_text keys = es_buffer_text(&list); rc == 0 && es_key_list_next(&keys, &e);)
+        if (!except || strcmp(e.key, except) != 0)
+            rc = es_evidence_examine(v, a, &e, err);
+    es_buffer_release(&list);
+    return rc == 0 ? es_coverage_join(&v->verified, err) : rc;
+}
+
+static bool is_named(const esdb_archive *a, const char *where) {
+    if (!where)
+        return false;
+    char *x = es_archive_canonical(a->where), *y = es_archive_canonical(where);
+    const bool is_same = !x || !y || strcmp(x, y) == 0; /* without memory, it may be */
+    free(x);
+    free(y);
+    return is_same;
+}
+
+static int gather_in(struct es_evidence *v, esdb *db, const char *where, const char *except, const char *also_except,
+                     struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb_archive *a = NULL;
+    int rc = es_archive_open_checked(db, where, ESDB_READ, &a, &why);
+    if (rc == 0 && !is_named(a, except) && !is_named(a, also_except))
+        rc = es_evidence_gather(v, a, NULL, &why);
+    esdb_archive_close(a);
+    return es_is_shortage(rc) ? es_pass_on(err, rc, &why) : 0;
+}
+
+int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *except, const char *also_except,
+                                 struct esdb_error *err) {
+    struct es_locations list;
+    int rc = es_locations_load(db, NULL, &list, err);
+    for (ES_EACH(es_location, l, list.all))
+        if (rc == 0 && l->kind != ES_LOCATION_COMMAND && !es_coverage_includes(&v->verified, &v->wanted))
+            rc = gather_in(v, db, l->kind == ES_LOCATION_OWN ? NULL : l->where, except, also_except, err);
+    es_locations_release(&list);
+    return rc;
+}
+
+bool es_archive_is_mirror(esdb_archive *a, struct esdb_text stream) {
+    struct es_archive_policies all;
+    if (es_archive_is_known(a))
+        return false;
+    (void)es_archive_policies_load(a->db, &all, NULL);
+    const struct es_archive_policy *p = es_archive_policy_of(&all, stream);
+    const bool is_mirror = p && !is_named(a, p->directory);
+    es_archive_policies_release(&all);
+    return is_mirror;
+}
