@@ -104,7 +104,7 @@ _esdb_operand() {
     esdb-sub:*) _esdb_listed esdb-sub name "$cur" ;;
     esdb-cluster:0) compgen -W 'status members health check wait watch transfer invite revoke add remove replace finalize' -- "$cur" ;;
     esdb-archive:0) compgen -W 'list read verify restore exists delete relocate parse-key' -- "$cur" ;;
-    esdb-archive:*) case " ${COMP_WORDS[*]} " in *' list '* | *' read '*) _esdb_streams "$cur" ;; *) _esdb_listed esdb-archive key "$cur" ;; esac ;;
+    esdb-archive:*) case " ${COMP_WORDS[*]} " in *' list '* | *' read '*) _esdb_streams "$cur" ;; *' relocate '*) compgen -d -- "$cur" ;; *) _esdb_listed esdb-archive key "$cur" ;; esac ;;
     esdb-trace:0) compgen -W 'effects cause chain ancestors path correlated actor graph dot tree stats topo roots leaves' -- "$cur" ;;
     esdb-link:0) compgen -W 'create run start stop list info delete' -- "$cur" ;;
     esdb-link:*) case " ${COMP_WORDS[*]} " in *' create '*) _esdb_streams "$cur" ;; *) _esdb_listed esdb-link name "$cur" ;; esac ;;

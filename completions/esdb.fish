@@ -36,6 +36,8 @@ if not set -q __esdb_completed
     function __esdb_archives
         if contains -- list (commandline -opc); or contains -- read (commandline -opc)
             __esdb_streams
+        else if __fish_seen_subcommand_from relocate
+            __fish_complete_directories (commandline -ct)
         else
             __esdb_listed esdb-archive key
         end

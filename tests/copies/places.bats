@@ -76,6 +76,35 @@ refuses_all() {
     esdb-backup -q -S tmp/store tmp/backup
 }
 
+@test "archives on a tmpfs get a warning, and a disconnected private temporary directory takes none" {
+    needs_root
+    mount_at memory -t tmpfs none
+    mkdir memory/var-tmp
+    mount_at tmp --bind memory/var-tmp
+    refuses_all tmp 'private temporary directory'
+    run -0 archive_to memory/cold
+    assert_output --regexp 'memory/cold: .*lost at the next reboot'
+}
+
+@test "lost+found in a directory of archives is never opened" {
+    mkdir -p disk/lost+found
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0
+    archive_to disk
+    run -0 strace -o trace -e trace=/^open esdb-read a --with-archive=disk --count
+    assert_output 9
+    run -1 grep -F lost+found trace
+}
+
+@test "a refused chown is an error only in the store" {
+    needs_root
+    refusing() { ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -f -o trace -e trace=/^fchown -e inject=/^fchown:error=EPERM "$@"; }
+    refusing esdb-backup -q ./backup
+    refusing esdb-backup -q --follow --once ./continuous
+    refusing esdb-scavenge -q --keep 5 --no-require-snapshot --archive=disk a
+    run ! refusing esdb-scavenge -q --keep 2 --no-require-snapshot --archive a
+    assert_equal "$(esdb-read a --count)" 5
+}
+
 @test "an empty btrfs subvolume is named as the obstacle" {
     needs_root
     command -v mkfs.btrfs >/dev/null || skip 'mkfs.btrfs is missing'

@@ -45,10 +45,17 @@ assert_files() {
 
 @test "archives are not changed while another host changes them" {
     start_other share/a "${scavenge[@]}" --erase e2
-    run -6 "${scavenge[@]}" --no-require-snapshot --keep 1 a
+    run -6 esdb-archive delete --archive=share a/0-5.archive
     assert_output --partial 'another process is changing these archives'
+    # A scavenge tries the lock every 20 ms, so other commands give up before 260 pauses.
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -o pauses -e trace=/nanosleep \
+        "${scavenge[@]}" --no-require-snapshot --keep 1 a 3>&- &
+    has_waited() { [ -f pauses ] && (($(wc -l <pauses) > 260)); }
+    wait_for 60 has_waited
+    assert_not_exists share/a/6-8.archive
     resume_other
-    assert_files a/0-5.archive
+    wait $!
+    assert_files 'a/0-5.archive a/6-8.archive'
     assert_equal "$(esdb-read --with-archive=share a --count)" 9
 }
 

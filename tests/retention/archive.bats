@@ -929,8 +929,7 @@ hostile_setup() {
     events 10 s 200 | esdb-append -q -S r
     esdb-scavenge -q -S r --before-version 8 --no-require-snapshot s
     run_split esdb-read -S r --with-archive="$p" --output data s
-    assert_equal "$status" 9
-    assert_regex "$stderr" 's/0-11.archive: contains events of another history'
+    assert_equal "$status" 0
     assert_equal "$(jq -c .n <<<"$output" | paste -sd ' ')" '0 1 2 3 4 203 204 205 206 207 208 209'
     # Its own archives count, and so do they after it was restored in turn.
     esdb-scavenge -q -S r --archive="$PWD/own" --before-version 10 --no-require-snapshot s

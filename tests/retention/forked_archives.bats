@@ -115,3 +115,23 @@ restore_into_archive() {
     assert_output --partial a2
     refute_output --partial old0
 }
+
+@test "versions that a restore has skipped are not missed, even after enough scavenges for a summary" {
+    local point night
+    for _ in {1..12}; do printf '%020000d\n' 0 | esdb-append -q --lines -t A a; done
+    point=$(esdb-read a --versions 2 --jq .position)
+    archive a
+    restore_to "$point"
+    cp -a out before
+    run -0 esdb-read a --with-archive=out --count
+    assert_output 3
+    diff -r before out
+    for night in {1..20}; do
+        add a "new$night"
+        esdb-scavenge -q --no-require-snapshot --archive=out --keep 1 a
+    done
+    archive filler
+    assert [ "$(esdb-archive read --archive=out a --id new1 --jq .version)" -gt 3 ]
+    run -0 esdb-read a --with-archive=out --count
+    assert_output 23
+}

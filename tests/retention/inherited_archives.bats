@@ -122,17 +122,17 @@ replace_original() {
     night 3
 }
 
-@test "the reader and the doctor say what to do about an archive of the lost history" {
+@test "an archive of the lost history is reported only if it hides that one of the store's own is missing" {
     esdb-stream set -S store --max-count 1 '*'
     replace_original
-    run -9 esdb-read a --with-archive --count
-    assert_output --regexp 'cold/a/3-8.archive: .*move the file out of'
-    run -9 esdb-doctor -q
-    assert_output --regexp 'cold/a/3-8.archive: .*Move the file out of'
-    mv cold/a/3-8.archive .
     run -0 esdb-read a --with-archive --count
     assert_output 15
     silently esdb-doctor -q --deep
+    rm cold/a/3-7.archive
+    run -9 esdb-read a --with-archive --count
+    assert_output --partial cold/a/3-8.archive
+    run -9 esdb-doctor -q
+    assert_output --partial cold/a/3-8.archive
 }
 
 @test "the doctor does not advise moving an archive of the lost history that is the only copy of earlier events" {
@@ -146,8 +146,12 @@ replace_original() {
     export ESDB_STORE=earlier
     esdb-stream set --archive=cold '*'
     night 2
+    run -0 esdb-read a --with-archive --count
+    assert_output 10
+    silently esdb-doctor -q --deep
+    rm cold/a/5-7.archive
     run -9 esdb-read a --with-archive --count
-    run -9 esdb-doctor -q
+    run -9 esdb-doctor -q --deep
     assert_output --regexp 'cold/a/3-8.archive: .*is still needed'
 }
 
@@ -165,4 +169,22 @@ replace_original() {
     rm cold/a/3-8.archive
     silently esdb-scavenge -q
     silently esdb-doctor -q --deep
+}
+
+@test "every kind of erasure names an inherited directory that got its first archive after the backup" {
+    rm -r store backup copy cold/*
+    export ESDB_STORE=store
+    esdb-init store
+    esdb-stream set --max-count 2 --archive=cold '*'
+    add 1
+    esdb-backup -q ./backup
+    esdb-scavenge -q
+    original=$(checksums)
+    for name in by-id selected deleted; do esdb-backup -q restore backup $name; done
+    refused 9 esdb-scavenge -q -S by-id --erase 1.2
+    refused 9 esdb-scavenge -q -S selected --erase-selected --type T a
+    esdb-stream delete -S deleted --hard --confirm a a
+    refused 9 esdb-scavenge -q -S deleted
+    silently esdb-scavenge -q -S by-id --compact-only --archive=cold
+    assert_equal "$(esdb-archive read a -R --jq .event_id | xargs)" '1.1 1.3'
 }

@@ -219,3 +219,96 @@ silently() {
         run -6 esdb-scavenge "$option" --archive=disk/more
     done
 }
+
+@test "relocate changes the policies, and forgets the old directory once it is empty" {
+    mkdir third
+    esdb-stream set --max-count 1 --archive=old '*'
+    esdb-stream set --archive=third c
+    night a b c
+    cp -a old/. new
+    run -0 esdb-archive relocate old new
+    assert_output --partial 'old: still has archives'
+    assert_equal "$(esdb-stream set | jq -r .archive_directory | xargs)" "$here/new $here/third"
+    run -9 esdb-scavenge -q --erase "$(esdb-archive read a -n 1 -R --jq .event_id)"
+    assert_output --partial "$here/old"
+    rm -r old
+    esdb-archive relocate old new
+    silently night a
+    silently esdb-doctor -q --deep
+    assert_equal "$(esdb-read --with-archive --all --count)" 19
+    run -4 esdb-archive relocate old new
+}
+
+@test "relocate takes archives out of the store, behind a symbolic link, and back" {
+    esdb-stream set --max-count 1 --archive a
+    night a
+    mv store/archive/a old
+    silently esdb-archive relocate store/archive old
+    silently esdb-backup -q ./backup
+    night a
+    mv -T old new
+    ln -s new old
+    silently esdb-archive relocate old new
+    night a
+    mv new/a store/archive
+    silently esdb-archive relocate new store/archive
+    rm -r old new
+    silently night a
+    silently esdb-verify -q
+    assert_equal "$(esdb-read --with-archive a --count)" 20
+}
+
+@test "relocate changes nothing if an archive is missing, cut short, or another store's" {
+    esdb-stream set --max-count 1 --archive=old '*'
+    night a b
+    esdb-init other
+    events 5 a | esdb-append -q -S other
+    esdb-scavenge -q -S other --archive --keep 1 --no-require-snapshot a
+    count=$(esdb-read --all --system --count)
+    for mishap in rm 'truncate -s 100' 'cp -f other/archive/a/0-3.archive'; do
+        cp -a old/. new
+        $mishap new/a/0-3.archive
+        run -5 esdb-archive relocate old new
+        assert_output --partial a/0-3.archive
+    done
+    run -4 esdb-archive relocate old absent
+    run -2 esdb-archive relocate old ./old
+    run -2 esdb-archive relocate old
+    run -2 esdb-archive relocate old new --archive=new
+    run -2 esdb-archive relocate old exec:true
+    assert_equal "$(esdb-read --all --system --count)" "$count"
+}
+
+@test "a backup keeps its copy of a moved archive until the new one is intact" {
+    esdb-stream set --max-count 1 --archive a
+    night a
+    esdb-backup -q ./backup
+    mv store/archive/a new
+    esdb-stream set --archive=new a
+    truncate -s 100 new/a/0-3.archive
+    run -5 esdb-archive delete --lost --archive=store/archive
+    cp backup/archive/a/0-3.archive new/a
+    silently esdb-archive delete --lost --archive=store/archive
+    truncate -s 100 new/a/0-3.archive
+    run -0 esdb-backup -q ./backup
+    assert_output --partial 'keeps its earlier copy'
+    cp backup/archive/a/0-3.archive new/a
+    silently esdb-backup -q ./backup
+    assert_not_exists backup/archive/a/0-3.archive
+}
+
+@test "deleting from a mirror does not hide the loss of the original" {
+    esdb-stream set --max-count 1 --archive=old a
+    events 5 b | esdb-append -q
+    esdb-scavenge -q --archive=old --keep 1 --no-require-snapshot b
+    night a
+    cp -a old/. new
+    rm -r old/a
+    silently esdb-archive delete -q --archive=new --before 2200-01-01 a b
+    cp -a old/. new
+    silently esdb-archive delete --archive=new b/0-3.archive
+    rm -r old/b
+    run -5 esdb-archive verify -q
+    assert_output --partial 'a/0-3.archive: is missing'
+    assert_output --partial 'b/0-3.archive: is missing'
+}
