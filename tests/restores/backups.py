@@ -8,6 +8,7 @@ import shlex
 
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
 from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, losses_of, of_unknown_length
+from places import repeat_later_changes, take_later_changes
 from steps import Mount, RepeatErasures, Step, run_scavenge
 from world import Result, Saved, World
 
@@ -158,6 +159,7 @@ class Restore(Step):
         past = state.cut(end)
         newest = source.history.cut(end)
         past.link_may_be_stuck, past.shared_places = newest.link_may_be_stuck, newest.shared_places
+        take_later_changes(past, source.history)
         later = Span(world.step, end, end + 1)
         for newer in [source.history] + [world.store] * takes_erasures:
             common = {e.name for e in set(past.events) & set(newer.events)}
@@ -171,6 +173,7 @@ class Restore(Step):
         if past.link_may_be_stuck and f'link {COPIES} may miss' in result.err:  # its checkpoint of that time is lost
             losses.possible.add(STREAMS[0])
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
+        repeat_later_changes(world, end)
         check_restored(world)
 
     def state_at(self, world: World, source: Saved, end: int) -> History:

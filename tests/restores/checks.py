@@ -67,6 +67,8 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
               [e for e in whole if first.epoch_us <= e.epoch_us <= last.epoch_us]}
     for bounds, events in ranges.items():
         for direction, wanted in (((), events), (('--reverse',), events[::-1])):
+            if not bounds and not direction:  # that is the whole read
+                continue
             result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position')
             world.require(result, f'{what} and a range', 0, status)
             positions = [json.loads(line)['position'] for line in result.out.splitlines()]
@@ -75,14 +77,24 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
                                      f'{positions} instead of {[e.position for e in wanted]}')
 
 
+def check_all_places(world: World, after: str) -> None:
+    """A reader that names no place gets every event with status 0. While a disk is away, it may get some with status 9 instead."""
+    store, what = world.store, f'after {after}, reading with all archives'
+    result = world.ask('esdb-read', '*', '$link:*', '--with-archive', *FIELDS)
+    world.require(result, what, 0, *[9] * bool(world.is_away or store.unfinished))
+    shown = parse(world, result).events
+    wanted = set(store.visible()) | store.in_archives(OWN) if world.is_away and result.status == 9 else store.readable()
+    compare(world, what, shown, wanted, store.in_archives() | {e for e in store.spare if not store.is_erased(e)})
+    check_ranges(world, what, '--with-archive', shown, result.status)
+    world.counts['complete reads of several places'] += result.status == 0 and len(set(store.archived.values())) > 1
+
+
 def check_archives(world: World, after: str) -> None:
     """A reader gets the events of the log and of the place that it names, and status 9 if other places have more."""
     store = world.store
-    for place in [OWN] + ([] if world.is_away else store.places):
-        is_default = place == OWN and set(store.places_by_policy().values()) <= {OWN}
-        if place == OWN and not is_default and not store.in_archives(OWN):
-            continue
-        option = '--with-archive' if is_default else f'--with-archive={place}'
+    check_all_places(world, after)
+    for place in [OWN] * bool(store.places and store.in_archives(OWN)) + ([] if world.is_away else store.places):
+        option = f'--with-archive={place}'
         result = world.ask('esdb-read', '*', '$link:*', option, *FIELDS)
         what = f'after {after}, reading with {"own" if place == OWN else "outside"} archives'
         world.require(result, what, 0, 4, 9)

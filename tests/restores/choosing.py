@@ -7,18 +7,20 @@ from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
+from places import ChangeDirectory, Expire, Relocate
 from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
-           'set archive': 1.5, 'go back': 1}
+           'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5}
 
 
 class Chooser:
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
         self.weights = {what: weight * (1 if what == 'append' else self.random.choice((0, 1, 1, 1, 3))) for what, weight in WEIGHTS.items()}
-        self.archives = self.random.choice((['own'], ['own', ''], ['own', 'own', 'own', 'outside'], ['', 'own', 'outside'], ['', '', 'own']))
+        self.archives = self.random.choice((['own'], ['own', ''], ['own', 'own', 'own', 'outside'], ['', 'own', 'outside'], ['', '', 'own'],
+                                            ['outside']))
         self.paddings = self.random.choice(([0, 0, 0, 33000], [0, 9000, 33000], [0, 33000, 33000]))
         self.number = 0
         self.names = ['']
@@ -112,6 +114,9 @@ class Chooser:
             case 'scavenge': yield self.scavenge()
             case 'shrink': yield from self.shrink()
             case 'set archive': yield SetArchive(self.next(), self.random.choice(STREAMS), self.random.choice(self.archives + ['']))
+            case 'change directory': yield ChangeDirectory(self.next())
+            case 'relocate': yield Relocate(self.next(), self.random.randrange(1000))
+            case 'expire': yield Expire(self.next(), self.random.randrange(1000))
             case 'nights': yield from self.nights(10)
             case 'erase': yield self.erase()
             case 'link': yield RunLink(self.next())

@@ -59,6 +59,9 @@ class History:
     link_runs: list[Span] = dataclasses.field(default_factory=list)
     size_limits: dict[int, tuple[str, int]] = dataclasses.field(default_factory=dict)  # stream and size, by the position of the record
     archive_policies: dict[int, tuple[str, str]] = dataclasses.field(default_factory=dict)  # likewise stream and place; '': withdrawn
+    moves: dict[str, tuple[str, Span]] = dataclasses.field(default_factory=dict)  # where the archives of a former place are now
+    expired: dict[Event, Span] = dataclasses.field(default_factory=dict)  # their archives were deleted
+    disk: int = 0  # the step that chose the present place outside the store
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
 
@@ -73,7 +76,15 @@ class History:
     @property
     def outside(self) -> str:
         """Where to archive outside the store. Two histories would compete for the same keys, so each has its own place."""
-        return f'far/{self.incarnation}'
+        return f'far/{self.incarnation}-{self.disk}'
+
+    def rename_place(self, old: str, new: str) -> None:
+        def renamed(place: str) -> str:
+            return new if place == old else place
+        self.archived = {e: renamed(place) for e, place in self.archived.items()}
+        self.places = [renamed(place) for place in self.places]
+        self.shared_places = {renamed(place) for place in self.shared_places}
+        self.moves = {former: (renamed(place), span) for former, (place, span) in self.moves.items()}
 
     def places_by_policy(self) -> dict[str, str]:
         return {stream: place for stream, place in dict(self.archive_policies.values()).items() if place}
@@ -101,6 +112,7 @@ class History:
         names = {e.name for e in past.events}
         past.removed = {e: span for e, span in self.removed.items() if e.position < end}
         past.archived = {e: place for e, place in self.archived.items() if e.position < end}
+        past.expired = {e: span for e, span in self.expired.items() if e.position < end}
         past.erased = {name: span for name, span in self.erased.items() if name in names}
         past.unfinished = {name: span for name, span in self.unfinished.items() if name in names}
         past.link_runs = [span for span in self.link_runs if span.start < end]
@@ -134,6 +146,9 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
         was_erased = had_happened(past.erased.get(event.name), past.end)
         was_removed = had_happened(past.removed.get(event), past.end)
         place = past.archived.get(event)
+        if event in past.expired and had_happened(past.expired[event], past.end) is not Answer.YES:
+            losses.possible.add(event.stream)
+            continue
         if was_erased is Answer.YES or (was_removed is Answer.YES and not place):
             continue
         was_there = was_erased is Answer.NO and (was_removed is Answer.NO or place is not None)

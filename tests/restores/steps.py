@@ -96,6 +96,13 @@ def place_by_policy(world: World, stream: str) -> str:
     return world.store.places_by_policy()[stream]
 
 
+def replace_unused_directories(world: World) -> None:
+    """An erasure would ask for the directory of an inherited policy, even if only the abandoned history has used it."""
+    for stream, place in world.store.places_by_policy().items():
+        if place not in world.store.places:
+            place_by_policy(world, stream)
+
+
 @dataclasses.dataclass(frozen=True)
 class SetArchive(Step):
     stream: str
@@ -137,7 +144,7 @@ class Scavenge(Step):
             old = []
         else:
             world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
-        may_end_archiving = not place and any(e.stream == self.stream for e in store.archived)
+        may_end_archiving = not place and any(e.stream == self.stream for e in (*store.archived, *store.expired))
         warnings = [line for line in result.err.splitlines() if not (may_end_archiving and 'without an archive' in line)]
         if result.status == 0 and warnings and not (world.is_away or store.shared_places or store.unfinished):
             world.complain('an ordinary scavenge prints a warning', result)
@@ -228,6 +235,7 @@ def give_up_emptied_places(world: World) -> bool:
 def erase(world: World, ids: list[str]) -> None:
     """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
     store = world.store
+    replace_unused_directories(world)
     options = [word for name in ids for word in ('--erase', name)]
     reached = {store.outside} & set(store.places_by_policy().values())  # an inherited directory has to be named
     for place in [place for place in store.places if place not in reached] or ['']:
@@ -297,6 +305,7 @@ class RunLink(Step):
 class Unmount(Step):
     def apply(self, world: World) -> None:
         if world.store.places and not world.is_away:
+            replace_unused_directories(world)
             world.shell('mv far away; mkdir far')
             world.is_away = True
 

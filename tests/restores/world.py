@@ -1,6 +1,6 @@
 """A directory with a store, its backups and copies, and the model of each. Keeps a shell script of what was done there.
 
-    s                     the store                   far/N         places of archives outside the store
+    s                     the store                   far/N-M       places of archives outside the store
     b0, b1                ordinary backups            continuous    a continuous backup
     copy                  the store, copied with cp   far.N         `far` as it was when step N made a backup or a copy
     cursor                a cursor file               away          `far` while its disk is not mounted
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 import os
 import shlex
 import subprocess
@@ -69,11 +70,13 @@ class World:
     def at(self, name: str) -> str:
         return os.path.join(self.path, name)
 
+    @functools.cached_property
+    def environment(self) -> dict[str, str]:
+        return os.environ | {'PATH': f'{self.tools}:{os.environ["PATH"]}', 'ESDB_STORE': self.at('s'), 'ESDB_CONFIG': '/dev/null', 'LC_ALL': 'C'}
+
     def execute(self, command: list[str], text: str = '') -> Result:
-        environment = os.environ | {'PATH': f'{self.tools}:{os.environ["PATH"]}', 'ESDB_STORE': self.at('s'),
-                                    'ESDB_CONFIG': '/dev/null', 'LC_ALL': 'C'}
         try:
-            done = subprocess.run(command, cwd=self.path, env=environment, input=text, capture_output=True, errors='replace', timeout=120)
+            done = subprocess.run(command, cwd=self.path, env=self.environment, input=text, capture_output=True, errors='replace', timeout=120)
         except subprocess.TimeoutExpired:
             raise self.diverged('a command hangs', shlex.join(command)) from None
         return Result(done.returncode, done.stdout, done.stderr)
