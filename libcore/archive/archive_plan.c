@@ -171,10 +171,11 @@ static void warn_if_in_memory(const esdb_archive *a) {
     if (a->command || es_fstat(a->dir, &st) < 0 || st.st_dev == a->db->device || es_os.fstatfs(a->dir, &fs) != 0)
         return;
     if ((uint32_t)fs.f_type == TMPFS_MAGIC || (uint32_t)fs.f_type == RAMFS_MAGIC)
-        es_warn(ES_WARN_MISSING_ARCHIVES,
-                "%s: is on a file system in memory, so its archives will be lost at the next reboot; move them to a "
-                "disk, and run esdb-archive relocate",
-                a->where);
+        es_warn_once(
+            ES_WARN_VOLATILE_ARCHIVES,
+            "%s: is on a file system in memory, so its archives will be lost at the next reboot; move them to a "
+            "disk, and run esdb-archive relocate",
+            a->where);
 }
 
 int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,

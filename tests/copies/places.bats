@@ -82,6 +82,8 @@ refuses_all() {
     mkdir memory/var-tmp
     mount_at tmp --bind memory/var-tmp
     refuses_all tmp 'private temporary directory'
+    unset ESDB_NO_WARN
+    assert_prints_nothing archive_to beside 5
     run -0 archive_to memory/cold
     assert_output --regexp 'memory/cold: .*lost at the next reboot'
 }

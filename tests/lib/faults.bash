@@ -21,6 +21,7 @@ sample=1
 row=$(basename "$0")
 [ -z "${RUN_SEED:-}" ] || RANDOM=$RUN_SEED
 unset ESDB_STORE ESDB_TRACE ESDB_TRACE_PARENT
+export ESDB_NO_WARN=volatile-archives # a tmpfs stands in for a disk
 export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ESDB_MEMORY_WATCH=no
 export LC_ALL=C.UTF-8 TZ=UTC
 

@@ -40,6 +40,7 @@ export LC_ALL=C.UTF-8 TZ=UTC
 unset ESDB_STORE NO_COLOR
 # Tests never read the configuration of the machine or of its user.
 unset ESDB_CONFIG ESDB_TIMEOUT ESDB_OUTPUT ESDB_COLOR ESDB_TRACE ESDB_TRACE_PARENT
+export ESDB_NO_WARN=volatile-archives # a tmpfs stands in for a disk
 export ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml XDG_CONFIG_HOME=/nonexistent
 export ESDB_MEMORY_WATCH=no # real memory pressure must not defer anything
 # Tests must not install into the user's own locations.
