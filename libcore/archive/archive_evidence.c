@@ -1,11 +1,14 @@
 #include "libcore/archive/archive_evidence.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "libcore/archive/archive_check.h"
 #include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/origin.h"
 
 static uint64_t name_of(const esdb *db, const struct es_archive_entry *e) {
@@ -26,7 +29,8 @@ void es_evidence_release(struct es_evidence *v) {
 struct shared_part {
     esdb *db;
     struct es_archive_fork fork;
-    uint64_t before; /* the version after that of the last shared event */
+    uint64_t before;     /* the version after that of the last shared event */
+    uint64_t other_from; /* the version of the first event that is not shared */
 };
 
 static int note_if_shared(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
@@ -34,15 +38,24 @@ static int note_if_shared(void *context, const struct esdb_event *e, struct esdb
     (void)line, (void)err;
     if (es_archive_fork_shares(part->db, &part->fork, e))
         part->before = e->version + 1;
+    else
+        part->other_from = MIN(part->other_from, e->version);
     return 0;
+}
+
+static int find_shared_part(esdb_archive *a, const char *key, const struct es_archive_manifest *m,
+                            struct shared_part *out, struct esdb_error *err) {
+    struct es_archive_manifest again;
+    *out = (struct shared_part){.db = a->db, .fork = es_archive_fork_find(a->db, m), .other_from = UINT64_MAX};
+    const int rc = es_archive_load(a, key, note_if_shared, out, &again, err);
+    es_archive_manifest_release(&again);
+    return rc;
 }
 
 static int add_shared_part(struct es_evidence *v, esdb_archive *a, const struct es_archive_entry *e,
                            const struct es_archive_manifest *m, struct esdb_error *err) {
-    struct shared_part part = {a->db, es_archive_fork_find(a->db, m), 0};
-    struct es_archive_manifest again;
-    const int rc = es_archive_load(a, e->key, note_if_shared, &part, &again, err);
-    es_archive_manifest_release(&again);
+    struct shared_part part;
+    const int rc = find_shared_part(a, e->key, m, &part, err);
     if (rc < 0)
         return rc;
     if (part.before > e->from)
@@ -126,4 +139,42 @@ bool es_archive_is_mirror(esdb_archive *a, struct esdb_text stream) {
     const bool is_mirror = p && !is_named(a, p->directory);
     es_archive_policies_release(&all);
     return is_mirror;
+}
+
+/* ---- versions that a restore has skipped ---- */
+
+static int add_unused(const struct es_listed_archive *e, struct es_coverage *unused, struct esdb_error *err) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    struct es_archive_manifest m;
+    struct shared_part part = {.other_from = UINT64_MAX};
+    enum es_archive_owner owner;
+    int rc = es_archive_load_own(e->location, es_listed_archive_key(e, key), NULL, NULL, &m, &owner, err);
+    if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
+        rc = find_shared_part(e->location, key, &m, &part, err);
+    es_archive_manifest_release(&m);
+    if (rc < 0 || part.other_from > e->to)
+        return rc;
+    return es_archive_fork_cover(part.db, &part.fork, e->stream, (struct es_version_range){part.other_from, e->to},
+                                 unused, err);
+}
+
+int es_archive_skip_unused(esdb_archive *a, struct esdb_text stream, uint64_t *version, uint64_t before,
+                           struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
+    struct es_archive_catalog catalog;
+    struct es_coverage unused = {0};
+    if (!a->db->settings.restored || *version >= before)
+        return 0;
+    q.from_version = *version;
+    q.to_version = before - 1;
+    int rc = es_archive_catalog_for(a, &q, false, &catalog, err);
+    for (size_t i = 0; rc == 0 && i < catalog.count; i++)
+        if (catalog.archives[i].to >= *version && catalog.archives[i].from < before)
+            rc = add_unused(&catalog.archives[i], &unused, err);
+    const uint64_t name = es_origin_name(a->db->settings.user.store_id, stream);
+    while (rc == 0 && *version < before && es_coverage_overlaps(&unused, name, *version, *version))
+        ++*version;
+    es_coverage_release(&unused);
+    es_archive_catalog_release(&catalog);
+    return rc;
 }

@@ -28,6 +28,11 @@ int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *ex
 
 void es_evidence_release(struct es_evidence *v);
 
+/* A restore that cannot tell how long a stream was skips some versions. Advances *version, at most to `before`, over those of which
+ * an archive of the abandoned history shows that the store never had them. `a` may be a set. */
+int es_archive_skip_unused(esdb_archive *a, struct esdb_text stream, uint64_t *version, uint64_t before,
+                           struct esdb_error *err);
+
 /* Returns whether a location has only a spare copy of a stream's archives: a policy says where they belong, and the store has never
  * used this location. Deleting there says nothing about the archives that the store expects. */
 bool es_archive_is_mirror(esdb_archive *a, struct esdb_text stream);

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/ops/aggregate_schemas.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
@@ -28,6 +29,7 @@ struct loading {
     const struct request *request;
     struct es_stream_tombstones tombstones; /* when it began */
     struct es_buffer erased;                /* a copy of tombstones.erased, whose segment may be closed meanwhile */
+    esdb_archive *archive;                  /* while it is read; borrowed */
     struct esdb_snapshot snapshot;
     uint64_t unfit_before;   /* lower versions are in a snapshot that does not fit the schemas */
     struct es_buffer events; /* a JSON array */
@@ -66,9 +68,15 @@ static const char *why_missing(const struct loading *l, uint64_t version) {
 
 /* Fails unless the versions from l->next up to `before`, of which no event was read, may be left out. */
 static int check_gap(const struct loading *l, uint64_t before, struct esdb_error *err) {
-    if (l->next >= before)
-        return 0;
-    uint64_t missing = l->request->flags & ESDB_AGGREGATE_SKIP_ERASED ? first_not_erased(l, l->next) : l->next;
+    uint64_t missing = l->next;
+    for (uint64_t tried = UINT64_MAX; missing < before && missing != tried;) {
+        if (l->request->flags & ESDB_AGGREGATE_SKIP_ERASED)
+            missing = first_not_erased(l, missing);
+        tried = missing;
+        const int rc = l->archive ? es_archive_skip_unused(l->archive, l->request->stream, &missing, before, err) : 0;
+        if (rc < 0)
+            return rc;
+    }
     if (missing >= before)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, l->request->stream, "version %" PRIu64 " %s, and %s", missing,
@@ -81,16 +89,14 @@ static int check_gap(const struct loading *l, uint64_t before, struct esdb_error
 
 static int add_event(struct loading *l, const struct esdb_event *e, struct esdb_error *err) {
     struct es_buffer *b = &l->events;
-    int rc = check_gap(l, e->version, err);
-    if (rc < 0)
-        return rc;
     if (es_buffer_reserve(b, 1 + esdb_event_json_room(e)) < 0)
         return es_fail(err, -ENOMEM, "%s", esdb_path(l->request->db));
     if (b->len > FMT_LEN("["))
         b->chars[b->len++] = ',';
     b->len += esdb_event_json(e, b->chars + b->len);
+    const int rc = check_gap(l, e->version, err); /* last, since it may read the log, into which the event points */
     l->next = e->version + 1;
-    return 0;
+    return rc;
 }
 
 /* merged: the cursor that adds archived events to `stored`; NULL: none. */
@@ -116,8 +122,10 @@ static int add_events_with_archive(struct loading *l, const struct esdb_query *q
     struct esdb_query on_demand = *q;
     on_demand.flags |= ESDB_ON_DEMAND;
     rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, err);
+    l->archive = archive;
     if (rc == 0)
         rc = add_events(l, stored, merged, err);
+    l->archive = NULL;
     esdb_archive_cursor_close(merged);
     esdb_archive_close(archive);
     return rc;

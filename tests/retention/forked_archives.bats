@@ -134,4 +134,6 @@ restore_into_archive() {
     assert [ "$(esdb-archive read --archive=out a --id new1 --jq .version)" -gt 3 ]
     run -0 esdb-read a --with-archive=out --count
     assert_output 23
+    run -0 esdb-fold a --with-archive=out --init 0 --jq '. + 1'
+    assert_output 23
 }

@@ -149,7 +149,7 @@ replace_original() {
     run -0 esdb-read a --with-archive --count
     assert_output 10
     silently esdb-doctor -q --deep
-    rm cold/a/5-7.archive
+    rm cold/a/[5-8]-*.archive
     run -9 esdb-read a --with-archive --count
     run -9 esdb-doctor -q --deep
     assert_output --regexp 'cold/a/3-8.archive: .*is still needed'
