@@ -64,7 +64,7 @@ struct comparison {
     esdb *db;
     struct esdb_text stream;
     struct es_version_range versions;
-    uint64_t fork_position;
+    uint64_t fork_position, own_from;
     struct es_coverage *have;
     struct es_archive_rules rules;
 };
@@ -98,6 +98,28 @@ int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct e
         .db = db, .stream = stream, .versions = versions, .fork_position = fork->certain_end, .have = c};
     const int rc = each_removal(&x, cover_if_before_fork, err);
     return rc < 0 ? rc : es_coverage_join(c, err);
+}
+
+static int note_if_after_fork(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct comparison *c = context;
+    (void)err;
+    if (r->first_position >= c->fork_position)
+        c->own_from = MIN(c->own_from, MAX(r->first_version, c->versions.from));
+    else if (r->last_position >= c->fork_position && r->last_version <= c->versions.to)
+        c->own_from = MIN(c->own_from, r->last_version);
+    return 0;
+}
+
+uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                                  struct es_version_range versions) {
+    struct comparison c = {.db = db,
+                           .stream = stream,
+                           .versions = versions,
+                           .fork_position = MAX(fork->certain_end, fork->possible_end),
+                           .own_from = UINT64_MAX};
+    if (fork->certain_end == 0 || versions.from > versions.to)
+        return UINT64_MAX;
+    return each_removal(&c, note_if_after_fork, NULL) < 0 ? versions.from : c.own_from;
 }
 
 static int stop_if_lacking(void *context, const struct es_removal *r, struct esdb_error *err) {

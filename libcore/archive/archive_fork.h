@@ -23,6 +23,10 @@ bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const 
 int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
                           struct es_version_range versions, struct es_coverage *c, struct esdb_error *err);
 
+/* Returns the first of these versions from which the store's records show that its own events follow the fork, or UINT64_MAX. */
+uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
+                                  struct es_version_range versions);
+
 /* For versions whose events in that archive are not shared: returns whether the store may have archived events of its own with them
  * that it still expects, and that *have lacks. The archive's key would hide that. Extends *have. True if in doubt. */
 bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,

@@ -134,6 +134,8 @@ restore_into_archive() {
     assert [ "$(esdb-archive read --archive=out a --id new1 --jq .version)" -gt 3 ]
     run -0 esdb-read a --with-archive=out --count
     assert_output 23
-    run -0 esdb-fold a --with-archive=out --init 0 --jq '. + 1'
+    run -0 esdb-fold a --with-archive=out --sum .version --strict
+    run -0 "$REPO/tests/python/bin/python3" -c 'import libesdb
+with libesdb.Store("store") as store: print(len(store.load_aggregate("a", archive=True).events))'
     assert_output 23
 }

@@ -129,6 +129,7 @@ replace_original() {
     assert_output 15
     silently esdb-doctor -q --deep
     rm cold/a/3-7.archive
+    run -9 esdb-read a --with-archive --id 2.1
     run -9 esdb-read a --with-archive --count
     assert_output --partial cold/a/3-8.archive
     run -9 esdb-doctor -q
@@ -151,7 +152,7 @@ replace_original() {
     silently esdb-doctor -q --deep
     rm cold/a/[5-8]-*.archive
     run -9 esdb-read a --with-archive --count
-    run -9 esdb-doctor -q --deep
+    run -5 esdb-doctor -q --deep
     assert_output --regexp 'cold/a/3-8.archive: .*is still needed'
 }
 

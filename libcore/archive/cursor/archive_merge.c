@@ -353,12 +353,12 @@ static int advance(struct es_archive_merge *m, struct run *r, struct esdb_error 
 }
 
 /* Events of another history are reported if no restore explains them, or if they stand where the store's own are missing. */
-static void judge_omitted(struct es_archive_merge *m, const struct run *r) {
+static void judge_omitted(struct es_archive_merge *m, const struct run *r, struct es_version_range omitted) {
     struct es_coverage own = {0};
-    if (r->omitted.from > r->omitted.to)
+    if (omitted.from > omitted.to)
         return;
-    es_archived_stream_cover_own(r->stream, r->omitted, &own);
-    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, r->omitted, &own))
+    es_archived_stream_cover_own(r->stream, omitted, &own);
+    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, omitted, &own))
         note_other_history(m, r->name);
     es_coverage_release(&own);
 }
@@ -378,6 +378,11 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
         x->name = NULL;
         if (x->has_unremoved && r->fork.certain_end == 0)
             note_other_history(m, r->name);
+        /* The store's own events may pass a filter that the omitted ones fail. */
+        struct es_version_range later = {MAX(x->manifest.from, s->wanted.from), MIN(x->manifest.to, s->wanted.to)};
+        later.from = es_archive_fork_own_from(m->sieve.db, &r->fork, s->name, later);
+        if (m->sieve.q.flags & ESDB_AS_SHOWN)
+            judge_omitted(m, r, later);
     }
     /* If an earlier archive cannot be read, that is reported, and the lines have no time. */
     const int looked = x->inherits_from_earlier ? look_back(m, s, x->manifest.from, &r->earlier, err) : 0;
@@ -456,7 +461,7 @@ static int pass_taken(struct es_archive_merge *m, struct esdb_error *err) {
     const int rc = advance(m, r, err);
     m->has_taken = false;
     if (rc == ESDB_END)
-        judge_omitted(m, r);
+        judge_omitted(m, r, r->omitted);
     if (rc == 0)
         es_heap_change_top(&m->runs, es_rank(&m->sieve.q, r->head.position));
     else
