@@ -36,10 +36,12 @@ struct shared_part {
 static int note_if_shared(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct shared_part *part = context;
     (void)line, (void)err;
-    if (es_archive_fork_shares(part->db, &part->fork, e))
+    if (es_archive_fork_shares(part->db, &part->fork, e)) {
         part->before = e->version + 1;
-    else
+    } else {
         part->other_from = MIN(part->other_from, e->version);
+        es_archive_fork_note_other(&part->fork, e);
+    }
     return 0;
 }
 

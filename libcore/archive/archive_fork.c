@@ -25,7 +25,7 @@ static bool follows_restore(esdb *db, uint64_t position) {
  * the archive's last event to after it. Returns that position, or 0. */
 static uint64_t find_later_restore(esdb *db, const struct es_archive_manifest *m) {
     struct es_frame_at at;
-    uint64_t low = m->first_position, high;
+    uint64_t low = 0, high;
     if (esdb_end_position(db, &high, NULL) < 0)
         return 0;
     const uint64_t end = high;
@@ -43,9 +43,11 @@ static uint64_t find_later_restore(esdb *db, const struct es_archive_manifest *m
 
 struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_manifest *m) {
     struct es_archive_fork fork = {.certain_end = es_archive_common_end(db, m)};
+    if (fork.certain_end > 0)
+        fork.restored_end = find_later_restore(db, m);
     /* If the log has the archive's own history, it shows where that ends. */
-    if (fork.certain_end > 0 && (m->history == 0 || es_archive_history_at(db, m->first_position) != m->history))
-        fork.possible_end = find_later_restore(db, m);
+    if (fork.restored_end > 0 && (m->history == 0 || es_archive_history_at(db, m->first_position) != m->history))
+        fork.possible_end = fork.restored_end;
     return fork;
 }
 
@@ -56,6 +58,11 @@ bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const 
     return e->position < fork->possible_end && es_frame_at(db, e->position, &at, NULL) == 0 &&
            e->epoch_us <= at.frame.last_epoch_us && find_previous(db, &at, &previous) &&
            e->epoch_us >= previous.frame.last_epoch_us;
+}
+
+void es_archive_fork_note_other(struct es_archive_fork *fork, const struct esdb_event *e) {
+    if (e->position < fork->restored_end)
+        fork->restored_end = 0;
 }
 
 /* ---- what the store has archived with the same versions ---- */
@@ -94,8 +101,11 @@ static int cover_if_before_fork(void *context, const struct es_removal *r, struc
 
 int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
                           struct es_version_range versions, struct es_coverage *c, struct esdb_error *err) {
-    struct comparison x = {
-        .db = db, .stream = stream, .versions = versions, .fork_position = fork->certain_end, .have = c};
+    struct comparison x = {.db = db,
+                           .stream = stream,
+                           .versions = versions,
+                           .fork_position = MAX(fork->certain_end, fork->restored_end),
+                           .have = c};
     const int rc = each_removal(&x, cover_if_before_fork, err);
     return rc < 0 ? rc : es_coverage_join(c, err);
 }
@@ -115,7 +125,7 @@ uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, 
     struct comparison c = {.db = db,
                            .stream = stream,
                            .versions = versions,
-                           .fork_position = MAX(fork->certain_end, fork->possible_end),
+                           .fork_position = MAX(fork->certain_end, fork->restored_end),
                            .own_from = UINT64_MAX};
     if (fork->certain_end == 0 || versions.from > versions.to)
         return UINT64_MAX;

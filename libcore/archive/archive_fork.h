@@ -11,12 +11,16 @@
 struct es_archive_fork {
     uint64_t certain_end;  /* events before this position are shared; 0: no restore explains the other history */
     uint64_t possible_end; /* those before this one are, if their times fit the log */
+    uint64_t restored_end; /* where the first restore after the archive's time has continued the log; 0: unknown */
 };
 
 struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_manifest *m);
 
 /* Returns whether an event of that archive is also this store's. False if in doubt. */
 bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e);
+
+/* Takes note of an event that is not shared. If it precedes restored_end, the histories have parted earlier. */
+void es_archive_fork_note_other(struct es_archive_fork *fork, const struct esdb_event *e);
 
 /* Adds those of the archive's versions that the store has archived before the fork. The archive has all events that the store had
  * with them. There may be fewer events than versions, because a restore that cannot tell how long a stream was skips some. */

@@ -496,6 +496,7 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
     const struct esdb_text prepared = {es_event_restore(record, out), r->head.prepared_len};
     *verdict = ES_VERDICT_NO;
     if (r->name && !es_archive_fork_shares(m->sieve.db, &r->fork, out)) {
+        es_archive_fork_note_other(&r->fork, out);
         if (r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
             r->omitted =
                 (struct es_version_range){MIN(r->omitted.from, out->version), MAX(r->omitted.to, out->version)};
