@@ -355,6 +355,8 @@ static int advance(struct es_archive_merge *m, struct run *r, struct esdb_error 
 /* Events of another history are reported if no restore explains them, or if they stand where the store's own are missing. */
 static void judge_omitted(struct es_archive_merge *m, const struct run *r, struct es_version_range omitted) {
     struct es_coverage own = {0};
+    omitted.from = MAX(omitted.from, r->stream->wanted.from);
+    omitted.to = MIN(omitted.to, r->stream->wanted.to);
     if (omitted.from > omitted.to)
         return;
     es_archived_stream_cover_own(r->stream, omitted, &own);
@@ -379,7 +381,7 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
         if (x->has_unremoved && r->fork.certain_end == 0)
             note_other_history(m, r->name);
         /* The store's own events may pass a filter that the omitted ones fail. */
-        struct es_version_range later = {MAX(x->manifest.from, s->wanted.from), MIN(x->manifest.to, s->wanted.to)};
+        struct es_version_range later = {x->manifest.from, x->manifest.to};
         later.from = es_archive_fork_own_from(m->sieve.db, &r->fork, s->name, later);
         if (m->sieve.q.flags & ESDB_AS_SHOWN)
             judge_omitted(m, r, later);
