@@ -14,6 +14,7 @@ load ../lib/pages
 @test "docs/learning/streams.md runs and prints what it shows" { run_page docs/learning/streams.md; }
 @test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
 @test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
+@test "docs/operating/archives.md runs and prints what it shows" { run_page docs/operating/archives.md; }
 @test "docs/operating/backup.md runs and prints what it shows" { run_page docs/operating/backup.md; }
 @test "docs/operating/proof.md runs and prints what it shows" { run_page docs/operating/proof.md; }
 @test "docs/learning/store.md runs and prints what it shows" { run_page docs/learning/store.md; }
@@ -136,7 +137,7 @@ README.md: no link to docs/d.md'
     local tool target
     (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//; s/--checked//; s/--file\>//' >text # of tar, Miller, a recipe and journalctl
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
-    run comm -13 options <(grep -v 'curl \|git clone\|/configure \|apt-get\|podman \|kubectl \|pkg-config\|systemctl\|with_value\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
+    run comm -13 options <(grep -v 'curl \|git clone\|/configure \|apt-get\|podman \|rsync -a \|kubectl \|pkg-config\|systemctl\|with_value\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
     for tool in $(grep -o '`esdb-[a-z]*[` ]' text | tr -d '` ' | sort -u); do
         [ -e "$BUILD_DIR/bin/$tool" ] || [ -e "$BUILD_DIR/libexec/esdb/$tool" ] || fail "there is no $tool"

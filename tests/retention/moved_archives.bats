@@ -100,11 +100,31 @@ silently() {
     esdb-stream set --max-count 1 --archive=old 'log-*'
     night log-a
     esdb-scavenge -q --erase "$(esdb-archive read log-a -n 1 -R --jq .event_id)"
-    sed -n '/^mv -T /,/^```/{/^```/d; s|/mnt/\([a-z]*\)/logs|\1|g; p}' "$REPO/docs/operating/logs.md" >steps
+    sed -n '/^mv -T /,/^```/{/^```/d; s/cold/old/; s/bigger/new/; p}' "$REPO/docs/operating/archives.md" >steps
     bash -e steps
     assert_not_exists old
     silently esdb-doctor -q
     assert_equal "$(esdb-read log-a --with-archive --count)" 4
+}
+
+@test "the guide's copy of archives follows a deletion, but neither damage nor an empty mount point" {
+    eval "$(sed -n '/^copy_archives() {/,/^}/{s/cold/old/g; p}' "$REPO/docs/operating/archives.md")"
+    esdb-stream set --max-count 1 --archive=old '*'
+    night a b
+    silently copy_archives
+    assert_exists mirror/b/0-3.archive
+    esdb-archive delete -q b/0-3.archive
+    silently copy_archives
+    assert_not_exists mirror/b/0-3.archive
+
+    mv old/a/0-3.archive intact
+    echo damage >old/a/0-3.archive
+    run -5 copy_archives
+    rm -r old/*
+    run -5 copy_archives
+    esdb-stream set --archive=new '*'
+    run -5 copy_archives
+    cmp intact mirror/a/0-3.archive
 }
 
 @test "the previous release opens and scavenges a store whose archives were moved out of it" {
