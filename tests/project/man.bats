@@ -75,6 +75,17 @@ load ../lib/pages
     assert_line 'man/esdb-read.1: exit status: 9 is not an option or status of the tool'
 }
 
+@test "the options for which a page refers to esdb-read(1) are checked too" {
+    mkdir -p copy/cmd
+    cp -R "$REPO/scripts" "$REPO/man" "$REPO/completions" copy/
+    cp "$REPO/cmd/esdb-archive.c" copy/cmd
+    sed -i 's/ -literal ,/ -upcast , -unheard-of ,/' copy/man/esdb-archive.1
+    run -1 env BUILD="$BUILD_DIR" copy/scripts/check-options esdb-archive
+    assert_line 'man/esdb-archive.1: --literal is missing'
+    assert_line 'man/esdb-archive.1: --upcast is not an option or status of the tool'
+    assert_line 'man/esdb-archive.1: --unheard-of is not an option or status of the tool'
+}
+
 # complete LINE: what bash offers at the end of LINE.
 complete_line() {
     bash --norc -c 'source "$1/completions/esdb.bash"
