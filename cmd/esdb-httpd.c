@@ -9,6 +9,7 @@
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/notify.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/base/advice.h"
 #include "serve/serve.h"
 
 #define CONNECTIONS 20000
@@ -137,6 +138,7 @@ int main(int argc, char **argv) {
     int status;
 
     cmd_prepare(&tool);
+    es_advise_parameters();
     cmd_parse(&tool, &args, argc, argv);
     if (cmd_has("routes"))
         return cmd_finish(print_routes());

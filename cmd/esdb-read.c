@@ -104,6 +104,7 @@ static const struct cmd_tool tool = {
 struct answer {
     bool count_only, any, exit_status;
     bool ranks_events; /* --top without groups */
+    bool has_range;    /* on the command line */
     bool with_archive, no_pager;
     const char *where;     /* of archives; NULL: the store knows where */
     esdb_archive *archive; /* NULL: none */
@@ -180,6 +181,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         q->limit = 1;
     cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
+    a->has_range = es_query_has_range(q);
     if (a->tally)
         es_tally_use_log_time(a->tally, cmd_log_time());
     if (a->explains) /* JSON on standard error is for a program */
@@ -338,7 +340,7 @@ static bool is_at_terminal(void) {
 }
 
 /* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
- * statistic does not show where its events begin, so a person is told too, and a script that demands a certain result. */
+ * statistic does not show where its events begin, and a range is expected to be whole, so there a person and --strict are told too. */
 static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool has_position = cmd_has("from") && es_parse_position(cmd_text("from"), &(uint64_t){0}, NULL) == 0;
     const bool has_start = has_position || (cmd_has("versions") && q->from_version > 0);
@@ -352,6 +354,8 @@ static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct 
         return;
     if (has_start && !a->with_archive)
         (void)es_warn_if_overtaken(db, q, NULL); /* the read reports errors */
+    if (a->has_range && !needs_all)
+        es_caution_of_range(db, q, purpose);
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {

@@ -12,6 +12,7 @@
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/utf8.h"
+#include "libcore/base/advice.h"
 #include "serve/wire/run_protocol.h"
 
 /* ---- the process ---- */
@@ -80,6 +81,8 @@ void cmd_process_begin(const char *name) {
     esdb_on_notice(on_notice, NULL);
     es_audience()->sums_up = true;
     es_audience()->is_watched = isatty(STDERR_FILENO) || cmd_client_variable("WATCHED");
+    if (cmd_client_variable("ROUTE"))
+        es_advise_parameters();
 }
 
 const char *cmd_tool_name(void) {

@@ -4,6 +4,7 @@
 #include "cmd/options/arguments.h"
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/ops/reader_checks.h"
@@ -121,7 +122,8 @@ static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t coun
         !es_wants_caution(ES_WARN_REMOVED_EVENTS))
         return;
     if (count == 0 && esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
-        es_hint("retention has removed events in the selected range; --with-archive includes archived ones");
+        es_hint("retention has removed events in the selected range; %s includes archived ones",
+                ES_ADVICE("--with-archive"));
     if (count > 0 && is_listing && !has_only_newest && !has_start && q->id_count == 0)
         es_hint_at_archives(db, q);
 }

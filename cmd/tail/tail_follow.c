@@ -314,6 +314,7 @@ static bool has_found_nothing(const esdb_cursor *cursor) {
 
 int cmd_tail_follow(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
+    const struct esdb_query asked = t->q;
     esdb_cursor *cursor;
     int rc, status, missing = 0;
 
@@ -325,6 +326,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     cmd_warn_of_unix_time(db, "from");
     if (!t->has_cursor && t->has_from && t->from.is_position)
         (void)es_warn_if_overtaken(db, &t->q, NULL); /* the read reports errors */
+    if (!t->has_cursor)
+        es_caution_follower(db, &asked, t->from.position, t->from.epoch_us, t->from_last ? t->last : UINT64_MAX);
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
     if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)

@@ -8,6 +8,7 @@
 #include "format/text/compare.h"
 #include "format/text/digits.h"
 #include "format/text/utf8.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
@@ -432,8 +433,9 @@ void es_log_time_warn(struct es_log_time *t) {
     if (doubts_pm(t) && is_new(t, DOUBTFUL_PM))
         es_warn_once(
             ES_WARN_GUESSED_TIME,
-            "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; "
-            "describe the log's date and time with --log-time-format, where %%T has 24 hours and %%r has AM or PM");
+            "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; %s",
+            ES_ADVICE(
+                "describe the log's date and time with --log-time-format, where %T has 24 hours and %r has AM or PM"));
     if (t->format_has_left_pm && is_new(t, UNREAD_PM))
         es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format: times that PM follows were read as before noon; "
                                            "add %%p to the format");
@@ -441,22 +443,23 @@ void es_log_time_warn(struct es_log_time *t) {
         es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "--log-time-format: %s", t->format.flaw);
     if (t->format_has_missed && !t->format_has_matched && is_new(t, UNMATCHED_FORMAT))
         es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format matched none of the values that were read; %s",
-                     t->is_format_only ? "with --log-time-only, it must match from their first character on"
-                                       : "correct it, or leave it out if esdb knows their form");
+                     ES_ADVICE(t->is_format_only ? "with --log-time-only, it must match from their first character on"
+                                                 : "correct it, or leave it out if esdb knows their form"));
     if (has_many_unread_clocks(t) && is_new(t, UNREAD_CLOCKS))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: lines such as that at position %" PRIu64 " got the time of an earlier line, "
                      "although they show a time of day; %s",
                      t->unread_clocks.first_position,
-                     t->is_format_only ? "check that --log-time-format describes them"
-                                       : "describe it with --log-time-format or cut it out with --parse; "
-                                         "if it is not their own, give the log's format and --log-time-only");
+                     ES_ADVICE(t->is_format_only
+                                   ? "check that --log-time-format describes them"
+                                   : "describe it with --log-time-format or cut it out with --parse; "
+                                     "if it is not their own, give the log's format and --log-time-only"));
     if (t->date_in_trace > 0 && !t->has_mixed_logs && is_new(t, DATE_IN_TRACE))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: a date inside the line at position %" PRIu64 " was read as its time, although it is "
-                     "far from the times around it; if it is part of a message, give the log's format with "
-                     "--log-time-format, and add --log-time-only",
-                     t->date_in_trace - 1);
+                     "far from the times around it; if it is part of a message, %s",
+                     t->date_in_trace - 1,
+                     ES_ADVICE("give the log's format with --log-time-format, and add --log-time-only"));
     if (t->has_number_alone && t->has_number_and_date && is_new(t, NUMBER_AND_DATE))
         es_warn_once(ES_WARN_GUESSED_TIME,
                      "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "

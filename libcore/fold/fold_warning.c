@@ -4,8 +4,10 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/locations/locations.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/lost_versions.h"
@@ -21,7 +23,7 @@ static void warn(esdb_fold *f, enum es_warning w, const struct esdb_error *what,
         return;
     f->warned |= ES_WARNING_BIT(w);
     if (f->advises_options)
-        es_warn(w, "%s (%s)", what->text, advice);
+        es_warn(w, "%s (%s)", what->text, ES_ADVICE(advice));
     else
         es_warn(w, "%s", what->text);
 }
@@ -65,9 +67,10 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
 
 /* ---- events that are missing ---- */
 
-/* A projection takes no range, and keeps its state unless it is told to start over. */
-static void advise_on_removal(const esdb_fold *f, esdb *db, const struct es_range_check *check,
-                              char advice[ADVICE_ROOM]) {
+/* A projection takes no range, and keeps its state unless it is told to start over. With --log-time, a later --since does not
+ * help, since the logged times of removed events are unknown. */
+static void advise_on_removal(const esdb_fold *f, esdb *db, const struct esdb_query *q,
+                              const struct es_range_check *check, char advice[ADVICE_ROOM]) {
     const bool is_searched = check->found != ES_ARCHIVED_ELSEWHERE || !es_locations_need_naming(db);
     char archive[104] = "";
     if (check->found != ES_NOT_ARCHIVED)
@@ -75,7 +78,7 @@ static void advise_on_removal(const esdb_fold *f, esdb *db, const struct es_rang
                  f->is_projection ? "--change " : "", is_searched ? "" : "=WHERE",
                  f->is_projection ? "starts over and " : "", is_searched ? "" : " from the location WHERE");
     snprintf(advice, ADVICE_ROOM, "%s%s--no-snapshot accepts the result without this warning", archive,
-             f->is_projection ? "" : "--since selects a later range; ");
+             f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ");
 }
 
 static int warn_of_range(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_range_check check,
@@ -85,7 +88,7 @@ static int warn_of_range(esdb_fold *f, esdb *db, const struct esdb_query *q, str
     const int rc = es_range_check(db, q, &check, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    advise_on_removal(f, db, &check, advice);
+    advise_on_removal(f, db, q, &check, advice);
     warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
     return 0;
 }
@@ -112,7 +115,7 @@ int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb
         f->archive.check_deleted(f->archive.source, &then, &(struct es_needed_versions){first_needed, f}, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    advise_on_removal(f, NULL, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
+    advise_on_removal(f, NULL, q, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
     warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
     return 0;
 }

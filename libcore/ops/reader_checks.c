@@ -3,11 +3,13 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/archive/archive.h"
 #include "libcore/archive/locations/locations.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
@@ -91,9 +93,13 @@ void es_fold_advise_options(esdb_fold *f) {
     f->advises_options = true;
 }
 
+static bool has_heard_of_removals(void) {
+    return es_audience()->heard & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS);
+}
+
 int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = esdb_range_lacks(db, q, ESDB_LACK_UNREAD, &why);
+    int rc = has_heard_of_removals() ? 0 : esdb_range_lacks(db, q, ESDB_LACK_UNREAD, &why);
 
     if (rc != 1)
         return es_pass_on(err, rc, &why);
@@ -129,17 +135,28 @@ static bool narrow_to_limit(esdb *db, esdb_archive *archive, struct esdb_query *
     return found == q->limit;
 }
 
-static const char *advice_for(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
-                              const struct es_range_check *check) {
-    if (purpose.decides)
-        return "a decision may be wrong; if they do not matter, select other streams or a later range";
+static const char *advise_archives(esdb *db, const struct es_range_check *check) {
     if (check->found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db))
-        return "--with-archive=WHERE includes archived events from the location WHERE; --since selects a later range";
-    if (check->found != ES_NOT_ARCHIVED)
-        return "--with-archive includes archived events; --since selects a later range";
-    if (es_union_log_time(q->match).at)
-        return "their logged times are unknown; if they are too old to matter, add --no-warn removed-events";
-    return "--since selects a later range";
+        return "--with-archive=WHERE includes archived events from the location WHERE; ";
+    return check->found == ES_NOT_ARCHIVED ? "" : "--with-archive includes archived events; ";
+}
+
+static const char *advise_range(const struct esdb_query *q) {
+    if (!es_union_log_time(q->match).at)
+        return "--since selects a later range";
+    return "their logged times are unknown; if they are too old to matter, add --no-warn removed-events, or "
+           "--from TIME to begin with what was appended then";
+}
+
+static void warn_with_advice(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
+                             const struct es_range_check *check, enum es_warning w, const char *lack) {
+    const bool needs_read = purpose.follows && check->found != ES_NOT_ARCHIVED;
+
+    if (purpose.decides)
+        es_warn(w, "%s (" ES_DECISION_ADVICE ")", lack);
+    else
+        es_warn(w, "%s (%s%s%s)", lack, needs_read ? "following omits archives, but a read with " : "",
+                ES_ADVICE(advise_archives(db, check)), ES_ADVICE(advise_range(q)));
 }
 
 /* An archive that is missing although nobody deleted it is left to the read, which fails. */
@@ -166,7 +183,7 @@ static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_pu
         rc = purpose.only_counts ? 0 : check_range(db, &covered, purpose.archive, &check, &why);
     }
     if (rc == ESDB_EINCOMPLETE)
-        es_warn(w, "%s (%s)", why.text, advice_for(db, q, purpose, &check));
+        warn_with_advice(db, q, purpose, &check, w, why.text);
     else if (rc != 0)
         es_warn(w, "cannot tell whether events were removed: %s", why.text);
     return rc != 0;
@@ -177,10 +194,40 @@ bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_r
     return warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
 }
 
+bool es_query_has_range(const struct esdb_query *q) {
+    const struct esdb_text logged = es_union_log_time(q->match);
+
+    if (q->from_position > 0 || q->from_version > 0 || q->since_us > 0)
+        return true;
+    if (q->to_position < UINT64_MAX || q->to_version < UINT64_MAX || q->until_us < UINT64_MAX)
+        return true;
+    return logged.at && (fmt_json_get(logged, "since_us").at || fmt_json_get(logged, "until_us").at);
+}
+
+void es_caution_of_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
+    if (es_wants_caution(ES_WARN_REMOVED_EVENTS) && !has_heard_of_removals())
+        warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
+}
+
+void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
+                         uint64_t last) {
+    struct esdb_query range = *q;
+
+    range.from_position = from_us > 0 ? 0 : from_position;
+    range.since_us = MAX(q->since_us, from_us);
+    if (last < UINT64_MAX) {
+        range.from_position = 0;
+        range.flags |= ESDB_REVERSE;
+        range.limit = last;
+    }
+    if (range.from_position != ESDB_FROM_END && es_query_has_range(&range))
+        es_caution_of_range(db, &range, (struct es_read_purpose){.follows = true});
+}
+
 void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
     struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
 
     if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE && check.found != ES_NOT_ARCHIVED)
-        es_hint("older events were archived; --with-archive%s includes them",
+        es_hint("older events were archived; %s%s includes them", ES_ADVICE("--with-archive"),
                 check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
 }

@@ -7,6 +7,8 @@
 #include "format/tombstone_record.h"
 #include "libcore/esdb.h"
 
+#define ES_DECISION_ADVICE "a decision may be wrong; if they do not matter, select other streams or a later range"
+
 struct es_removal;
 
 struct es_range_check {

@@ -307,6 +307,8 @@ static void find_start(struct http_request *r) {
     if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
         (f->until_end && !sv_check_streams(r, q)))
         return;
+    if (!f->resumes)
+        es_caution_follower(r->db, q, f->from.position, f->from.epoch_us, f->lines);
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)

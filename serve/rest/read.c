@@ -172,6 +172,7 @@ static void read_part(struct http_request *r) {
 
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
+    const bool has_range = es_query_has_range(&g->query.q);
 
     if (!sv_catch_up(r, open_cursor))
         return;
@@ -179,6 +180,8 @@ static void open_cursor(struct http_request *r) {
         return;
     if (!sv_warn_of_removals(r, &g->query.q))
         return;
+    if (has_range)
+        es_caution_of_range(r->db, &g->query.q, (struct es_read_purpose){0});
     if (!sv_open_cursor(r, &g->query.q, NULL, 0))
         return;
     es_buffer_reserve(&r->out, FIRST_ROOM);

@@ -78,7 +78,8 @@ warning if they may precede its first event. A reader can go on after Incomplete
 direction.
 
 A filtered fold over events that retention or a truncation has removed logs a warning. To ask only about the remaining
-events, give the query a later `since`. seen() warns likewise.
+events, give the query a later `since`. seen() and `fail_if` warn likewise. In a strict Store, read() and follow()
+raise Incomplete if the query has a range that reaches removed events.
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that
 notice together with the name of the stream. A reader that continues from an earlier bookmark then raises Incomplete,

@@ -115,6 +115,9 @@ class Query:
             q.where, q.where_count = _wheres(where)
         self._has_no_sets = any_of in ([], ())
         sets = None if self._has_no_sets else any_of
+        self._has_range = (
+            max(q.from_position, q.from_version, q.since_us) > 0 or min(q.to_position, q.to_version, q.until_us) < c.UINT64_MAX
+        )
         times = _move_times(q, log_time, log_time_format, log_time_only)
         special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
@@ -262,6 +265,10 @@ def _match(match: Mapping[str, Any] | None, special: Mapping[str, Any]) -> Any:
 
 def as_query(selection: Selection) -> Query:
     return selection if isinstance(selection, Query) else Query([selection])
+
+
+def has_range(query: Query) -> bool:
+    return bool(query._has_range)
 
 
 def _refuse_empty_union(query: Query) -> None:

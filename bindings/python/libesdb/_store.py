@@ -6,7 +6,9 @@ memory is copied before the handle goes back. Readers and subscriptions keep the
 
 import errno
 import functools
+import itertools
 import os
+import sys
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
@@ -36,7 +38,7 @@ from ._query import (
     Selection,
     as_query,
     check_can_follow,
-    encode_query,
+    encode_query, has_range,
     leave_out_later_archives,
     set_subscribed_query,
 )
@@ -57,7 +59,7 @@ from ._values import (
     json_or_bytes,
     json_text,
 )
-from ._warnings import Audiences, refuse_doubts, warn
+from ._warnings import Audience, Audiences, refuse_doubts, warn
 
 M = TypeVar("M", bound=Callable[..., Any])
 P = ParamSpec("P")
@@ -117,12 +119,13 @@ def _is_permanently_deleted(handle: Handle, conflict: Conflict) -> bool:
     return bool(c.append(handle.db, handle.batch, 0, c.Receipt(), None) == c.ECONFLICT)
 
 
-def _warn_of_removals(handle: Handle, q: Any) -> None:
+def _warn_of_removals(handle: Handle, q: Any) -> bool:
     """Unlike a bookmark, a position or version does not say whether the program knows of what was removed after it."""
     if q.from_position == 0 and q.from_version == 0:
-        return
+        return False
     if missing := ask(c.range_lacks, handle.db, q, c.LACK_UNREAD):
         warn("removed-events", missing)
+    return bool(missing)
 
 
 def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
@@ -407,7 +410,7 @@ class Store:
         if limit is not None:
             q.limit = min(q.limit, c.number(limit))
         if not archive:
-            return self._reader(handle, q, after, follows=False, timeout=timeout)
+            return self._reader(handle, q, after, has_range(query) or from_version > 0, follows=False, timeout=timeout)
         leave_out_later_archives(query, q)
         return self._track(ArchiveReader(handle, self._audiences.make(), q, _location(archive), timeout))
 
@@ -424,7 +427,7 @@ class Store:
         query = as_query(query)
         check_can_follow(query)
         handle = self._borrow(consistent)
-        return self._reader(handle, encode_query(query, handle.db), after, follows=True, timeout=timeout)
+        return self._reader(handle, encode_query(query, handle.db), after, has_range(query), follows=True, timeout=timeout)
 
     @overload
     def subscribe(
@@ -636,10 +639,28 @@ class Store:
                 call(c.confirm, handle.db, self._pool.timeout_ms)
         return self._pool.borrow()
 
-    def _reader(self, handle: Handle, query: Any, after: str | None, follows: bool, timeout: float | None) -> Reader:
+    def _warn_of_range(self, handle: Handle, q: Any) -> None:
+        """Whoever writes a range expects all of it, or as much as fills the limit."""
+        if q.as_of != c.UINT64_MAX or not (missing := ask(c.range_lacks, handle.db, q, c.LACK_REMOVED)):
+            return  # a reader of the past has a stricter check
+        if q.limit != c.UINT64_MAX:
+            covered = c.Query.from_buffer_copy(q)
+            with Reader(self._pool.borrow(), Audience(logs=False), covered, None, False, None) as reader:
+                last = next(itertools.islice(reader, min(q.limit - 1, sys.maxsize), None), None)
+            if last is not None:
+                setattr(covered, "from_position" if q.flags & c.REVERSE else "to_position", last.position)
+                missing = ask(c.range_lacks, handle.db, covered, c.LACK_REMOVED)
+        if missing:
+            advice = 'read(archive=True) includes any that were archived; no_warn="removed-events" accepts the result'
+            warn("removed-events", f"{missing} ({advice})")
+
+    def _reader(
+        self, handle: Handle, query: Any, after: str | None, is_range: bool, follows: bool, timeout: float | None
+    ) -> Reader:
         bookmark = None
         if after is None:
-            _warn_of_removals(handle, query)
+            if not _warn_of_removals(handle, query) and is_range and self._audiences.is_strict:
+                self._warn_of_range(handle, query)
         else:
             bookmark = c.Bookmark()
             call(c.bookmark_parse, c.text(after), bookmark)

@@ -57,11 +57,11 @@ class Audiences:
 
     def __init__(self, no_warn: str | Iterable[str], is_strict: bool) -> None:
         self._no_warn = c.string(no_warn if isinstance(no_warn, str) else ",".join(no_warn))
-        self._is_strict = is_strict
+        self.is_strict = is_strict
         self._spare: list[Audience] = []
 
     def make(self) -> Audience:
-        return Audience(self._no_warn, self._is_strict)
+        return Audience(self._no_warn, self.is_strict)
 
     def run(self, operation: Callable[[], T], may_refuse_result: bool = True) -> T:
         """Making an audience takes time, so one is used again, unless it may remember a doubt."""
@@ -70,7 +70,7 @@ class Audiences:
         except IndexError:
             audience = self.make()
         result = audience.run(operation)
-        if self._is_strict:
+        if self.is_strict:
             if not may_refuse_result:
                 return result
             audience.run(refuse_doubts)
