@@ -4,9 +4,46 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cmd/trace/trace_draw.h"
+#include "cmd/trace/trace_removals.h"
 #include "libcore/base/number.h"
+
+/* ---- removed events ---- */
+
+/* Returns the position of the first event with this id, or 0. Its effects come after it. */
+static uint64_t position_of(const struct cmd_trace_request *r, const char *id) {
+    const struct esdb_trace_query q = {.what = ESDB_TRACE_EVENTS, .id = fmt_text(id), .event_max = r->max};
+    esdb_trace *t;
+
+    if (esdb_trace_open(r->lookup, &q, &t, NULL) != 0)
+        return 0;
+
+    const uint64_t position = esdb_trace_get_node(t, 0)->positions[0];
+
+    esdb_trace_close(t);
+    return position;
+}
+
+/* In the graph of an event, only effects can be missing unnoticed, and they follow its first event. A correlation may begin anywhere. */
+static void warn_of_removals(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
+    struct cmd_trace_removals removals;
+    struct esdb_trace_info info;
+    uint64_t first = UINT64_MAX;
+
+    cmd_trace_removals_begin(&removals, r->db);
+    esdb_trace_get_info(t, &info);
+    for (size_t i = 0; removals.is_wanted && i < info.nodes; i++) {
+        const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
+
+        cmd_trace_removals_add(&removals, n->stream_id);
+        first = MIN(first, n->positions[0]);
+    }
+    if (esdb_trace_find(t, fmt_text(id)) >= 0)
+        removals.range.from_position = first;
+    cmd_trace_removals_end(&removals, r->db);
+}
 
 /* ---- printing events ---- */
 
@@ -34,6 +71,7 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
     struct esdb_where where = {fmt_text(key), fmt_text(id)};
     struct cmd_out *out = cmd_stdout();
     struct esdb_error err = {0};
+    struct cmd_trace_removals removals;
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -46,6 +84,9 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
 
     if (rc != 0)
         return cmd_report(rc, &err);
+    cmd_trace_removals_begin(&removals, r->db);
+    if (without && removals.is_wanted)
+        removals.range.from_position = position_of(r, without);
     while (r->printed < r->limit && !out->failed && (rc = esdb_cursor_next(cursor, &e, &err)) != ESDB_END) {
         if (rc != 0) {
             cmd_print_flush(out);
@@ -59,9 +100,13 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
                 status = rc;
                 break;
             }
+            cmd_trace_removals_add(&removals, e.stream_id);
+            if (r->printed == r->limit)
+                *(r->flags & ESDB_REVERSE ? &removals.range.from_position : &removals.range.to_position) = e.position;
         }
     }
     esdb_cursor_close(cursor);
+    cmd_trace_removals_end(&removals, r->db);
     return status;
 }
 
@@ -280,6 +325,7 @@ int cmd_trace_effects(struct cmd_trace_request *r, char **ids) {
     if (status != 0)
         return status;
     status = print_nodes(r, t, ids[0]);
+    warn_of_removals(r, t, ids[0]);
     esdb_trace_close(t);
     return worse(status, report_damage(r));
 }
@@ -383,6 +429,7 @@ int cmd_trace_graph(struct cmd_trace_request *r, char **ids) {
     else
         status = print_nodes(r, t, ids[0]);
     cmd_out_flush(out);
+    warn_of_removals(r, t, ids[0]);
     status = worse(status, report_gaps(r, t));
     esdb_trace_close(t);
     return status;
