@@ -11,6 +11,7 @@
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/subscription/subscription.h"
 
 int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
                       struct esdb_error *err) {
@@ -42,8 +43,8 @@ int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_
 }
 
 /* A deletion must not start jq, which a server leaves to its tools. So what only jq could rule out counts as selected. */
-static struct esdb_query selection_without_jq(const esdb_link *l) {
-    const struct esdb_query *selection = esdb_selector_query(l->selector);
+static struct esdb_query selection_without_jq(const esdb_selector *selector) {
+    const struct esdb_query *selection = esdb_selector_query(selector);
     struct esdb_query q = *selection;
     q.select = (struct esdb_text){0};
     if (selection->flags & ESDB_UPCAST || (selection->select.at && selection->flags & ESDB_INVERT)) {
@@ -62,25 +63,65 @@ struct hidden {
     uint64_t first, before;
 };
 
+/* Finds the first of them that a consumer at the position `from` would have got. ESDB_END: there is none. */
+static int find_first_hidden(const struct hidden *h, const esdb_selector *selector, uint64_t from, uint64_t *position,
+                             struct esdb_error *err) {
+    struct esdb_query q = selection_without_jq(selector);
+    q.flags = (q.flags & ~(unsigned)ESDB_WITH_ERASURES) | ES_WITH_HIDDEN;
+    q.from_position = from;
+    q.from_version = h->first;
+    q.to_version = h->before - 1;
+    return es_first_selected(h->db, &q, h->stream, position, err);
+}
+
 /* The checkpoint is read after the events were hidden, so what a runner copied meanwhile does not count. One that is still
  * running may have read more than it has saved. Returns 0 with a text in `found`, ESDB_END or an error. */
-static int find_unreached(const struct hidden *h, struct esdb_text name, struct esdb_error *found) {
+static int check_link(const struct hidden *h, struct esdb_text name, struct esdb_error *found) {
     uint64_t position = 0;
     esdb_link *l;
     int rc = esdb_link_open(h->db, name, &l, found);
     if (rc != 0)
         return rc == ESDB_ENOTFOUND ? ESDB_END : rc;
-    struct esdb_query q = selection_without_jq(l);
-    q.flags |= ES_WITH_HIDDEN;
-    q.from_position = l->checkpoint.position;
-    q.from_version = h->first;
-    q.to_version = h->before - 1;
-    rc = l->record.program.at ? es_first_selected(h->db, &q, h->stream, &position, found) : ESDB_END;
+    rc = l->record.program.at ? find_first_hidden(h, l->selector, l->checkpoint.position, &position, found) : ESDB_END;
     if (rc == 0)
         snprintf(found->text, sizeof found->text,
                  "link %.*s had not processed the removed events from position %" PRIu64 " on, and %s copy them",
                  (int)name.len, name.at, position, es_link_state(l) == ESDB_LINK_RUNNING ? "may not" : "will not");
     esdb_link_close(l);
+    return rc;
+}
+
+/* Opens a subscription, or that of its partitions which gets the stream. */
+static int open_for_stream(const struct hidden *h, struct esdb_text name, esdb_subscription **out,
+                           struct esdb_error *err) {
+    const int rc = esdb_subscription_open(h->db, name, 0, out, err);
+    if (rc != 0 || (*out)->record.parts == 0)
+        return rc;
+    const uint32_t part = esdb_partition(h->stream, (*out)->record.parts);
+    esdb_subscription_close(*out);
+    return esdb_subscription_open(h->db, name, part, out, err);
+}
+
+/* Like check_link(). A projection has warnings of its own. */
+static int check_subscription(const struct hidden *h, struct esdb_text name, struct esdb_error *found) {
+    struct esdb_subscription_info info;
+    esdb_selector *selector = NULL;
+    uint64_t position = 0;
+    esdb_subscription *s;
+    int rc = open_for_stream(h, name, &s, found);
+    if (rc != 0)
+        return rc == ESDB_ENOTFOUND ? ESDB_END : rc;
+    rc = s->record.owner == ES_SUB_OWNER_PROJECTION ? ESDB_END : esdb_subscription_info(s, &info, found);
+    if (rc == 0)
+        rc = esdb_selector_read(info.selector, &selector, found);
+    if (rc == 0)
+        rc = find_first_hidden(h, selector, info.position, &position, found);
+    if (rc == 0)
+        snprintf(found->text, sizeof found->text,
+                 "subscription %.*s had not processed the removed events from position %" PRIu64 " on, and %s get them",
+                 (int)name.len, name.at, position, info.held ? "may not" : "will not");
+    esdb_selector_close(selector);
+    esdb_subscription_close(s);
     return rc;
 }
 
@@ -101,23 +142,30 @@ uint64_t es_first_visible(esdb *db, struct esdb_text stream) {
 
 static void warn(const struct hidden *h, int rc, const struct esdb_error *found) {
     es_warn(ES_WARN_AFFECTED_CONSUMERS, "%.*s: %s%s", (int)h->stream.len, h->stream.at,
-            rc < 0 ? "cannot tell whether all links had processed the removed events: " : "", found->text);
+            rc < 0 ? "cannot tell whether all links and subscriptions had processed the removed events: " : "",
+            found->text);
 }
 
-void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first) {
-    struct hidden h = {db, stream, first, first};
+static void warn_of_each(struct hidden h, int (*list)(esdb *, struct esdb_text **, size_t *, struct esdb_error *),
+                         int (*check)(const struct hidden *, struct esdb_text, struct esdb_error *)) {
     struct esdb_error found = {0};
     struct esdb_text *names = NULL;
     size_t count = 0;
-    int rc = esdb_link_names(db, &names, &count, &found);
+    int rc = list(h.db, &names, &count, &found);
     if (rc == 0 && count > 0)
-        rc = find_first_visible(db, stream, &h.before, &found);
+        rc = find_first_visible(h.db, h.stream, &h.before, &found);
     if (rc < 0)
         warn(&h, rc, &found);
     for (size_t i = 0; h.first < h.before && i < count; i++) {
         found.code = 0;
-        if ((rc = find_unreached(&h, names[i], &found)) != ESDB_END)
+        if ((rc = check(&h, names[i], &found)) != ESDB_END)
             warn(&h, rc, &found);
     }
     free(names);
+}
+
+void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first) {
+    const struct hidden h = {db, stream, first, first};
+    warn_of_each(h, esdb_link_names, check_link);
+    warn_of_each(h, esdb_subscription_names, check_subscription);
 }

@@ -1,4 +1,5 @@
-/* unreached.h: what links lose when events are deleted or truncated by hand, which does not wait for them as retention does. */
+/* unreached.h: what links and subscriptions lose when events are deleted or truncated by hand, which does not wait
+ * for them as retention does. */
 #ifndef ES_LINK_UNREACHED_H
 #define ES_LINK_UNREACHED_H
 
@@ -8,7 +9,7 @@
 uint64_t es_first_visible(esdb *db, struct esdb_text stream);
 
 /* Call it after a truncation, or a deletion that is not permanent; `first` is what es_first_visible() returned before. Warns of
- * each link that had yet to process one of the events. */
+ * each link and subscription that had yet to process one of the events. */
 void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first);
 
 /* Finds the first event of one stream that `selection` selects. ESDB_END: there is none. */

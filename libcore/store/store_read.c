@@ -2,11 +2,13 @@
 #include <inttypes.h>
 
 #include "libcore/append/condition.h"
+#include "libcore/base/warning.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/range_check.h"
 
 #define CATCH_UP_MS 1000 /* short, because a worker of the server may be the one that waits */
 
@@ -93,6 +95,15 @@ static int stop_at_first_match(esdb *db, const struct esdb_query *q, uint64_t *e
     return rc == ESDB_END ? 0 : rc;
 }
 
+static void warn_of_removals(esdb *db, const struct esdb_query *q) {
+    struct esdb_error why = {0};
+    const int rc = esdb_range_lacks(db, q, ESDB_LACK_REMOVED, &why);
+    if (rc == 1)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s (" ES_DECISION_ADVICE ")", why.text);
+    else if (rc < 0)
+        es_warn(ES_WARN_REMOVED_EVENTS, "cannot tell whether events were removed: %s", why.text);
+}
+
 /* The condition cannot simply begin at end_position. It would conflict with every deletion and hidden event after that, and a
  * client that passes the position of the last event it has read would never get past them. So it begins at the first match that a
  * reader can see, or else at the end. The conflict is left to the append, which may be an idempotent repeat. */
@@ -107,7 +118,14 @@ int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position
 
     uint64_t end;
     int rc = find_end(db, end_position, &end, err);
-    if (rc == 0)
-        rc = stop_at_first_match(db, &later, &end, err);
-    return rc < 0 ? rc : write_condition(db, &later, end, out, err);
+    if (rc != 0)
+        return rc;
+
+    uint64_t begin = end;
+    rc = stop_at_first_match(db, &later, &begin, err);
+    if (rc < 0)
+        return rc;
+    if (begin == end) /* with a match, the conflict is certain */
+        warn_of_removals(db, &later);
+    return write_condition(db, &later, begin, out, err);
 }
