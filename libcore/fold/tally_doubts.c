@@ -9,6 +9,7 @@
 #include "format/text/json.h"
 #include "libcore/base/printed_time.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/native/text_order.h"
 #include "libcore/fold/tally_plan.h"
 
 #define EXAMPLE_MAX 40u  /* bytes of a value that a warning shows */
@@ -162,15 +163,12 @@ static void check_numbers(struct es_tally_doubts *d, const char *option, struct 
     if (!are_numbers || have_same_form(a, b) || are_ids(a, b))
         return;
     char advice[sizeof(struct example) + 100] = "give an expression that makes one number of each";
-    struct esdb_text rest = unit;
-    fmt_text_skip(&rest, " ");
-    const bool is_word = skip(&rest, is_letter) < EXAMPLE_MAX && rest.len == 0;
-    const bool is_only_unit = after_a.len == 0 || after_b.len == 0 || fmt_text_equal(after_a, after_b);
-    if (unit.len == 0)
-        snprintf(advice, sizeof advice, "to compare numbers, add: | tonumber?");
-    else if (is_word && is_only_unit) /* without a ?, so that another unit is reported */
-        snprintf(advice, sizeof advice, "to compare numbers of one unit, add: | values | rtrimstr(\"%s\") | tonumber",
-                 example_of(unit).text);
+    char room[ES_CONVERSION_ROOM];
+    const bool is_a_number = after_a.at && after_a.len == 0;
+    const char *conversion = es_number_conversion(is_a_number ? b : a, room);
+    if (conversion && (unit.len == 0 || fmt_text_equal(after_a, after_b))) /* "5k" beside "300" is not 5 */
+        snprintf(advice, sizeof advice, "to compare numbers%s, add: | %s", unit.len > 0 ? " of one unit" : "",
+                 conversion);
     note_order(d, option, a, b, advice);
 }
 
@@ -186,11 +184,13 @@ void es_tally_note_texts(struct es_tally_doubts *d, const char *option, struct e
 }
 
 void es_tally_note_mixture(struct es_tally_doubts *d, const char *option, struct esdb_text text) {
-    if (!*d->text_order)
-        snprintf(d->text_order, sizeof d->text_order,
-                 "--%s met both numbers and strings, such as \"%s\", and every string counts as larger; for the "
-                 "numbers alone, add: | tonumber?",
-                 option, example_of(text).text);
+    char room[ES_CONVERSION_ROOM];
+    if (*d->text_order)
+        return;
+    const char *conversion = after_number(text).len > 0 ? NULL : es_number_conversion(text, room);
+    snprintf(d->text_order, sizeof d->text_order,
+             "--%s met both numbers and strings, such as \"%s\", and every string counts as larger%s%s", option,
+             example_of(text).text, conversion ? "; to compare numbers, add: | " : "", conversion ? conversion : "");
 }
 
 /* ---- two spellings of a number ---- */

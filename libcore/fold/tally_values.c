@@ -7,6 +7,7 @@
 #include "format/checksum.h"
 #include "format/text/base64.h"
 #include "libcore/filter/jq_transform.h"
+#include "libcore/filter/native/text_order.h"
 #include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
@@ -458,9 +459,11 @@ static int put_outputs(const struct es_tally_plan *t, size_t i, const struct es_
         rc = put_output(t, i, json, v->is_parsed, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");
-    return es_fail(err, ESDB_EINVALID, "position %llu: --%s gives no number that can be used%s",
-                   (unsigned long long)v->position, name,
-                   *json.at == '"' ? "; to convert a text, add: | tonumber?" : "");
+    char room[ES_CONVERSION_ROOM];
+    const char *conversion = *json.at == '"' ? es_number_conversion(fmt_json_body(json), room) : NULL;
+    return es_fail(err, ESDB_EINVALID, "position %llu: --%s gives no number that can be used%s%s",
+                   (unsigned long long)v->position, name, conversion ? "; to convert a text, add: | " : "",
+                   conversion ? conversion : "");
 }
 
 int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,

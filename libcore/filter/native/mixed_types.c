@@ -5,6 +5,7 @@
 
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/node.h"
+#include "libcore/filter/native/text_order.h"
 
 static void note(struct es_mixed_types *t, int kind, struct esdb_text text, const struct esdb_event *e) {
     size_t len = text.len < sizeof t->beginning ? text.len : sizeof t->beginning - 1;
@@ -12,6 +13,17 @@ static void note(struct es_mixed_types *t, int kind, struct esdb_text text, cons
         len--;
     *t = (struct es_mixed_types){.is_found = true, .kind = kind, .position = e ? e->position : 0};
     memcpy(t->beginning, text.at, len);
+}
+
+static struct esdb_text text_of(const struct es_value *string) {
+    return string->stored ? fmt_json_body(string->text) : string->text;
+}
+
+void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
+                               const struct esdb_event *e) {
+    if (!t->is_found && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)) &&
+        es_wants_caution(ES_WARN_TEXT_ORDER))
+        note(t, ES_MIXED_DATES, text_of(a), e);
 }
 
 void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
@@ -24,7 +36,7 @@ void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other,
         note(t, ES_MIXED_SMALL_NULL, FMT_TEXT(""), e);
     if (other->kind != ES_STRING || !other->text.at)
         return;
-    const struct esdb_text text = other->stored ? fmt_json_body(other->text) : other->text;
+    const struct esdb_text text = text_of(other);
     if (is_ordering)
         note(t, ES_MIXED_ORDERED_TEXT, text, e);
     else if (fmt_text_equal(text, es_value_number_text(number, room)))
@@ -38,23 +50,28 @@ bool es_may_spell_number(struct esdb_text text) {
     return true;
 }
 
-/* With a unit, "tonumber?" would leave out every event. Without the question mark, another unit is reported. */
 static void warn_of_ordered_text(const struct es_mixed_types *t) {
-    const char *unit = t->beginning + strspn(t->beginning, "0123456789.");
-    const bool begins_with_number = unit > t->beginning;
-    char conversion[sizeof t->beginning + 40] = "tonumber?";
-    if (begins_with_number && *unit)
-        snprintf(conversion, sizeof conversion, "values | rtrimstr(\"%s\") | tonumber", unit);
+    const struct esdb_text text = fmt_text(t->beginning);
+    const bool is_number = fmt_is_digit(*t->beginning) && es_may_spell_number(text);
+    char room[ES_CONVERSION_ROOM], advice[2 * ES_CONVERSION_ROOM] = "";
+    const char *conversion = es_number_conversion(text, room);
+    if (conversion)
+        snprintf(advice, sizeof advice, "; %sconvert it, as in (.data.size | %s) > 100",
+                 is_number ? "if it comes from --arg, use --argjson; otherwise " : "", conversion);
     es_warn_once(ES_WARN_TEXT_ORDER,
                  "the text \"%s\" was compared with a number (first at position %" PRIu64
-                 "), and in jq all text is greater; %sconvert it, as in (.data.size | %s) > 100",
-                 t->beginning, t->position,
-                 begins_with_number && !*unit ? "if it comes from --arg, use --argjson; otherwise " : "", conversion);
+                 "), and in jq all text is greater%s",
+                 t->beginning, t->position, advice);
 }
 
 void es_mixed_types_warn(const struct es_mixed_types *t) {
     if (t->kind == ES_MIXED_ORDERED_TEXT)
         warn_of_ordered_text(t);
+    else if (t->kind == ES_MIXED_DATES)
+        es_warn_once(ES_WARN_TEXT_ORDER,
+                     "the date \"%s\" was compared as text (first at position %" PRIu64
+                     "), which is not the order of time; convert both sides with strptime and mktime",
+                     t->beginning, t->position);
     else if (t->kind == ES_MIXED_QUOTED_NUMBER)
         es_warn_once(ES_WARN_TEXT_ORDER,
                      "the text \"%s\" was compared with the number %s (first at position %" PRIu64

@@ -9,7 +9,7 @@
 struct es_mixed_types {
     bool has_ordered_null; /* against a number, in the last evaluation */
     bool is_found;         /* false: the rest is not set */
-    enum { ES_MIXED_ORDERED_TEXT, ES_MIXED_QUOTED_NUMBER, ES_MIXED_SMALL_NULL } kind;
+    enum { ES_MIXED_ORDERED_TEXT, ES_MIXED_QUOTED_NUMBER, ES_MIXED_SMALL_NULL, ES_MIXED_DATES } kind;
     char beginning[40]; /* of the text */
     uint64_t position;
 };
@@ -19,6 +19,11 @@ struct es_mixed_types {
  * write it. */
 void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
                          const struct es_value *number, const struct esdb_event *e);
+
+/* The same for two strings that are ordered, if they are dates. Which field is the day may be unknown, so this is noted only for a
+ * person and a strict audience. */
+void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
+                               const struct esdb_event *e);
 
 /* Returns whether a text could be the spelling of a number. A search for it must then find that number too. */
 bool es_may_spell_number(struct esdb_text text);
