@@ -31,6 +31,7 @@
 enum doubt {
     FOREIGN_ZONE,
     UNKNOWN_ZONE,
+    AMBIGUOUS_TIME,
     DOUBTFUL_PM,
     UNREAD_PM,
     FLAWED_FORMAT,
@@ -163,6 +164,7 @@ int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esd
     struct es_log_time *t = calloc(1, sizeof *t);
     int rc = t ? take_members(t, json, err) : -ENOMEM;
     if (rc == 0) {
+        es_offset_cache_watch_range(&t->offsets, t->since_us, t->until_us);
         *out = t;
         return 0;
     }
@@ -430,6 +432,10 @@ void es_log_time_warn(struct es_log_time *t) {
     if (t->offsets.lacks_local_zone && is_new(t, UNKNOWN_ZONE))
         es_warn_once(ES_WARN_TIME_ZONE, "--log-time: local times cannot be read, because TZ names no known zone; "
                                         "check its spelling, and that tzdata is installed");
+    if (t->offsets.has_ambiguous_time && is_new(t, AMBIGUOUS_TIME) && es_wants_caution(ES_WARN_TIME_ZONE))
+        es_warn_once(ES_WARN_TIME_ZONE,
+                     "--log-time: the clocks went back, and lines of the repeated hour were all taken for its first "
+                     "occurrence; choose a range that includes both occurrences or neither");
     if (doubts_pm(t) && is_new(t, DOUBTFUL_PM))
         es_warn_once(
             ES_WARN_GUESSED_TIME,

@@ -3,6 +3,7 @@
 #include "libcore/filter/logged_time.h"
 
 #include <sys/param.h>
+#include <time.h>
 
 #include "format/text/compare.h"
 #include "format/text/digits.h"
@@ -142,6 +143,43 @@ static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_
     return true;
 }
 
+static struct tm local_time(uint64_t epoch_us, int days_later) {
+    struct tm local = {0};
+
+    localtime_r(&(time_t){(time_t)(epoch_us / SECOND) + days_later * DAY_SECONDS}, &local);
+    return local;
+}
+
+static uint64_t repeat_near(uint64_t bound_us) {
+    if (bound_us == 0 || bound_us == UINT64_MAX)
+        return 0;
+    const long seconds = local_time(bound_us, -1).tm_gmtoff - local_time(bound_us, 1).tm_gmtoff;
+
+    return seconds > 0 ? (uint64_t)seconds * SECOND : 0;
+}
+
+void es_offset_cache_watch_range(struct es_offset_cache *offsets, uint64_t since_us, uint64_t until_us) {
+    const uint64_t at_start_us = repeat_near(since_us);
+
+    offsets->since_us = since_us;
+    offsets->until_us = until_us;
+    offsets->repeat_us = at_start_us > 0 ? at_start_us : repeat_near(until_us);
+}
+
+static bool is_in_range(const struct es_offset_cache *offsets, uint64_t epoch_us) {
+    return epoch_us >= offsets->since_us && epoch_us <= offsets->until_us;
+}
+
+/* A local time is taken for its first occurrence, unless its abbreviation decides. */
+static void note_if_ambiguous(const struct es_time_scan *s, struct es_offset_cache *offsets, uint64_t first_us) {
+    const uint64_t second_us = first_us + offsets->repeat_us;
+
+    if (offsets->has_ambiguous_time || is_in_range(offsets, first_us) == is_in_range(offsets, second_us))
+        return;
+    if (local_time(second_us, 0).tm_gmtoff < s->offset && !fmt_text_is(s->zone, local_time(first_us, 0).tm_zone))
+        offsets->has_ambiguous_time = true;
+}
+
 static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offsets, uint64_t *epoch_us) {
     const char *order = es_time_order(s);
     int64_t days;
@@ -159,6 +197,8 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
 
     if (!s->has_offset && !find_logged_offset(s, shown_us / SECOND, offsets))
         return false;
+    if (offsets->repeat_us > 0 && !s->has_offset)
+        note_if_ambiguous(s, offsets, (uint64_t)(shown_us - s->offset * SECOND));
     return es_time_settle(s, shown_us, epoch_us);
 }
 

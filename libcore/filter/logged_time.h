@@ -12,7 +12,15 @@ struct es_offset_cache {
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
     _Atomic bool has_date_alone;             /* one without a time of day was read */
     _Atomic bool lacks_local_zone;           /* one could not be read, because TZ names no known zone */
+
+    /* When the clocks go back, a local time occurs twice. That matters if a range has only one of the two. */
+    uint64_t since_us, until_us;
+    uint64_t repeat_us; /* by how much they go back near an end of the range; 0: they do not */
+    _Atomic bool has_ambiguous_time;
 };
+
+/* Lets the cache note the times that are ambiguous for this range. */
+void es_offset_cache_watch_range(struct es_offset_cache *offsets, uint64_t since_us, uint64_t until_us);
 
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
 

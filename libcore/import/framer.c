@@ -506,7 +506,12 @@ struct es_reached es_framer_end_frame(struct es_framer *f) {
     return reached;
 }
 
-void es_framer_finish(const struct es_framer *f) {
+void es_framer_finish(struct es_framer *f) {
+    if (f->ingest.rows.figure.at && !f->ingest.file &&
+        !f->o->resume) { /* no row has followed it, and no later run brings one */
+        es_rows_doubt_figure(&f->ingest.rows);
+        es_import_warn(f->o, ES_WARN_INPUT_FORMAT, "%s", f->ingest.rows.warning);
+    }
     for (size_t k = 0; f->ingest.has_mapped && k < f->o->map_count; k++) {
         const struct esdb_import_map *map = &f->o->maps[k];
 

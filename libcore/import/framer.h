@@ -120,7 +120,7 @@ unsigned es_framer_flags(const struct es_framer *f);
 struct es_reached es_framer_end_frame(struct es_framer *f);
 
 /* After the last frame, unless the import has failed: warns of what only the whole input shows. */
-void es_framer_finish(const struct es_framer *f);
+void es_framer_finish(struct es_framer *f);
 
 /* At the end of the input: a strict audience hears those warnings now, while the last frame can still be refused. */
 void es_framer_warn_early(struct es_framer *f);

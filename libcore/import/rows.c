@@ -261,13 +261,17 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
     return ES_INGEST_BAD;
 }
 
+void es_rows_doubt_figure(struct es_rows *r) {
+    snprintf(r->warning, sizeof r->warning,
+             "the first row is taken as the header, though it contains %.*s; if it is data, use --header-line 0",
+             (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at);
+    r->figure.at = NULL;
+}
+
 /* Warns of signs that the header is not what it was taken for. */
 static void doubt_header(struct es_rows *r, struct esdb_text row, const struct outline *o) {
     if (r->figure.at) {
-        snprintf(r->warning, sizeof r->warning,
-                 "the first row is taken as the header, though it contains %.*s; if it is data, use --header-line 0",
-                 (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at);
-        r->figure.at = NULL;
+        es_rows_doubt_figure(r);
     } else if (r->may_have_columns &&
                (memchr(row.at, ';', row.len) || memchr(row.at, '\t', row.len) || memchr(row.at, '|', row.len))) {
         snprintf(r->warning, sizeof r->warning,

@@ -30,4 +30,7 @@ struct es_rows {
 
 void es_rows_release(struct es_rows *r);
 
+/* Turns `figure`, which must be set, into the warning. */
+void es_rows_doubt_figure(struct es_rows *r);
+
 #endif

@@ -248,15 +248,17 @@ static int restore_frame(void *context, const struct kept *k, const struct kept_
     struct restoring *r = context;
     uint64_t before = r->restored;
     if (fmt_has_bookkeeping(f->flags, k->at, f->at, f->end)) {
-        es_notice("%s/" ES_QUARANTINE "/%s: left out an append of a resumable import, a link or the like; "
-                  "run that again",
-                  k->db->path, k->name);
+        es_warn(ES_WARN_SKIPPED_EVENTS,
+                "%s/" ES_QUARANTINE "/%s: left out an append of a resumable import, a link or the like; "
+                "run that again",
+                k->db->path, k->name);
         return each_event(k, f->at, f->end, count_whole, &r->left_out);
     }
     int rc = each_event(k, f->at, f->end, restore_event, r);
     if (r->restored > before && r->restored - before < f->count)
-        es_notice("%s/" ES_QUARANTINE "/%s: restored only %llu of the %u events of an atomic append", k->db->path,
-                  k->name, (unsigned long long)(r->restored - before), f->count);
+        es_warn(ES_WARN_SKIPPED_EVENTS,
+                "%s/" ES_QUARANTINE "/%s: restored only %llu of the %u events of an atomic append", k->db->path,
+                k->name, (unsigned long long)(r->restored - before), f->count);
     return rc;
 }
 

@@ -182,7 +182,7 @@ static void report_invalid(struct http_request *r, uint64_t skipped) {
 }
 
 static void finish(struct http_request *r) {
-    const struct es_framer *f = &((const struct appending *)r->state)->framer;
+    struct es_framer *f = &((struct appending *)r->state)->framer;
     uint64_t skipped = f->skipped + f->rejected.skipped;
     bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
