@@ -29,6 +29,8 @@ struct look_back {
     const struct es_filter *filter;
     esdb *db;
     uint64_t as_of;
+    es_find_archived_trail *find_archived; /* NULL: the reader has no archives */
+    void *archives;
     struct es_parsed parsed;
     struct es_pool names;
     struct run *runs; /* a hash table with the latest run of each stream; NULL: not needed yet */
@@ -174,6 +176,13 @@ static void extend(struct look_back *b, struct run *r, uint64_t floor) {
         doubt(&b->heir, &e);
     r->is_whole = r->low > floor;
     esdb_cursor_close(c);
+
+    struct es_time_trail archived;
+    if (r->is_whole && found == ES_LOGGED_NONE && b->find_archived &&
+        b->find_archived(b->archives, r->stream, r->low, &archived)) {
+        r->low = archived.low;
+        r->logged_us = archived.logged_us;
+    }
 }
 
 /* Replaces a run by that of this version. It reaches twice as far as needed, so that a reader going backwards seldom needs
@@ -258,4 +267,10 @@ void es_look_back_tell(const struct es_filter *f, const struct esdb_event *e, ui
     struct run *r = find_run((struct look_back *)f->heir, e->stream_id);
     if (r)
         *r = (struct run){r->stream, low, e->version + 1, true, logged_us};
+}
+
+void es_look_back_use_archives(const struct es_filter *f, es_find_archived_trail *find, void *archives) {
+    struct look_back *b = (struct look_back *)f->heir;
+    b->find_archived = find;
+    b->archives = archives;
 }

@@ -334,6 +334,11 @@ static int look_back(struct es_archive_merge *m, struct es_archived_stream *s, u
     return 0;
 }
 
+bool es_archive_merge_find_trail(void *merge, struct esdb_text stream, uint64_t version, struct es_time_trail *out) {
+    struct es_archived_stream *s = find_stream(merge, stream);
+    return s && version > s->hidden.first_version && look_back(merge, s, version, out, NULL) == 0;
+}
+
 static void note_other_history(struct es_archive_merge *m, const char *name) {
     es_fail(&m->other_history, ESDB_EHISTORY,
             "%s: contains events of another history of the store, which were omitted; if no other copy of the store "

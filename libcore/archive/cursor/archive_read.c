@@ -134,11 +134,21 @@ int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_
     return rc;
 }
 
+/* The store's cursor may outlive this one, so it knows of the archives only during the call. */
+static int next_stored(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    if (!c->filter.heir || !c->stored->filter.heir)
+        return esdb_cursor_next(c->stored, out, err);
+    es_look_back_use_archives(&c->stored->filter, es_archive_merge_find_trail, c->merge);
+    const int rc = esdb_cursor_next(c->stored, out, err);
+    es_look_back_use_archives(&c->stored->filter, NULL, NULL);
+    return rc;
+}
+
 /* Fetches the next event of a source, unless one is waiting. After a report, the next call fetches again. */
 static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *err) {
     if (s->state != TO_FETCH)
         return 0;
-    int rc = s == &c->log ? esdb_cursor_next(c->stored, &s->event, err) : next_archived(c, &s->event, err);
+    int rc = s == &c->log ? next_stored(c, &s->event, err) : next_archived(c, &s->event, err);
     if (rc != 0 && rc != ESDB_END)
         return rc;
     s->state = rc == 0 ? FETCHED : ENDED;
