@@ -121,3 +121,14 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     run -9 esdb-read job --log-time .data --since 2024-03-02 --count --strict
     assert_output --partial 'add --no-warn removed-events'
 }
+
+@test "fail-if is silent if the removed events cannot change the outcome" {
+    expire
+    start_server
+    for parameters in after=1 fail-if-stream=other; do
+        expect 200 POST "/streams/new?strict&$parameters" --url-query 'fail-if=[{"tags":["y"]}]' --json '{"event_type":"T"}'
+    done
+    run -0 curl -si "$URL/streams/new?strict" --url-query 'fail-if=[{"tags":["x"]}]' --json '{"event_type":"T"}'
+    assert_output --partial '"exit_status":3'
+    refute_output --partial removed-events
+}

@@ -15,6 +15,19 @@ handle() {
     run -0 esdb-tail --name n s --once --backoff 10ms --exec "${@:2}" -- sh -c "$1" 3>&-
 }
 
+@test "truncating or deleting events names the subscriptions that have yet to get them" {
+    esdb-sub create behind s --from start
+    esdb-sub create other-type s -t Other --from start
+    esdb-tail --name current s --once >/dev/null
+    esdb-tail --name parts s --partition 1/2 --once >first
+    [ -s first ] || esdb-tail --name parts s --partition 2/2 --once >/dev/null
+    run -0 esdb-stream truncate s --before 1 --strict
+    assert_output 'esdb-stream: warning: s: subscription behind had not processed the removed events from position 0 on, and will not get them [affected-consumers]'
+    events 1 s | esdb-append -q
+    run -0 esdb-stream delete s
+    assert_equal "$(cut -d' ' -f5 <<<"$output" | xargs)" 'behind current parts'
+}
+
 @test "truncating or deleting events that a link has yet to process warns" {
     esdb-link create l s --jq .
     esdb-link run --once

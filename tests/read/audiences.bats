@@ -85,6 +85,83 @@ heard_by() {
     heard_by strict 'left out' esdb-read web -t error "${DAY[@]}" --with-archive
 }
 
+@test "a person and --strict are told if a range reaches removed events that could change the answer" {
+    requests
+    esdb-append -q -t info --no-data web
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    while read -r -a row; do
+        heard_by "${row[0]}" '[removed-events]' "${row[@]:1}" web </dev/null
+    done <<'END'
+strict    esdb-read --since 2024-03-01
+strict    esdb-read --until 2024-03-06
+strict    esdb-read --from 2024-03-01
+strict    esdb-read --versions 0..1
+strict    esdb-read --since 2024-03-01 -n 1
+strict    esdb-read --since 2024-03-01 --log-time .data.at -t warn
+strict    esdb-tail --until-end --since 2024-03-01
+strict    esdb-tail --until-end --from 2024-03-01
+everybody esdb-read --from 1
+everybody esdb-fold --since 2024-03-01
+nobody    esdb-read --from start
+nobody    esdb-read --since 2024-03-06
+nobody    esdb-read --since 2024-03-01 -r -n 1
+nobody    esdb-read --since 2024-03-01 --with-archive
+nobody    esdb-read --since 2024-03-01 --log-time .epoch_us --from 2024-03-06
+nobody    esdb-tail --until-end
+nobody    esdb-tail --until-end --from start
+nobody    esdb-tail --until-end --since 2024-03-01 -n 1
+END
+    for parameters in since=2024-03-01 'since=2024-03-01&select=true' 'from=2024-03-01&follow&until-end'; do
+        expect 200 GET "/streams/web?$parameters"
+        refute grep -qi '^Esdb-Message' headers
+        expect 409 GET "/streams/web?$parameters&strict"
+        assert_output --partial 'with-archive includes archived events; since selects'
+    done
+    expect 409 GET '/streams/web?since=2024-03-01&log-time=.epoch_us&strict'
+    assert_output --partial 'no-warn=removed-events, or from=TIME'
+    for parameters in from=start 'follow&until-end' 'since=2024-03-01&reverse&limit=1'; do
+        expect 200 GET "/streams/web?$parameters&strict"
+    done
+    run -1 "$REPO/tests/python/bin/python3" -uc "
+from libesdb import *
+query = Query('web', since='2024-03-01')
+with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
+    print([len(list(r)) for r in (plain.read(query), s.read('web'), s.read(query, reverse=True, limit=1), s.read(query, archive=True))])
+    list(s.read(query, limit=1))"
+    assert_line -n 0 '[2, 2, 1, 3]'
+    assert_output --regexp 'archive=True.*\[removed-events\].*Incomplete'
+}
+
+@test "a person and --strict are told if the streams of a trace have lost events" {
+    requests
+    printf '{"stream_id":"%s","event_id":"%s","metadata":{"correlation_id":"%s"%s}}\n' \
+        a a0 old '' a a1 old '' a a2 old ',"causation_id":"a1"' b b0 new '' | esdb-append -q -t Step
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
+    heard_by strict '[removed-events]' esdb-trace correlated old
+    heard_by strict '[removed-events]' esdb-trace stats old
+    heard_by person 'omits archives' esdb-trace correlated new
+    heard_by nobody esdb esdb-trace correlated old -r -n 1
+    heard_by nobody esdb esdb-trace effects a1
+    heard_by nobody esdb esdb-trace tree a2
+    assert_equal "$(esdb-read --all --with-archive --where correlation_id=old --count)" 3
+}
+
+@test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
+    requests
+    printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
+    heard_by strict '[text-order]' esdb-read bank --select '.data >= "15/08/2024"'
+    heard_by nobody esdb esdb-read bank --select '.data >= "01/01/2024"'
+    heard_by nobody esdb esdb-read web --select '.data.day >= "2024-02-15"'
+    stop_server
+    export TZ=CET-1CEST,M3.5.0,M10.5.0/3
+    start_server
+    printf '2024-10-27 02:30:00 %s\n' a b | esdb-append -q --lines -t Line bare
+    printf '2024-10-27 02:30:00 %s\n' CEST CET | esdb-append -q --lines -t Line zoned
+    heard_by strict '[time-zone]' esdb-read bare --log-time .data --since 2024-10-27T02:00+01:00
+    heard_by nobody esdb esdb-read zoned --log-time .data --since 2024-10-27T02:00+01:00
+    heard_by nobody esdb esdb-read bare --log-time .data --since 2024-10-27
+}
+
 @test "only a person is told what else may have been meant" {
     requests
     heard_by person 'repeat the option' esdb-read web --type error,warn

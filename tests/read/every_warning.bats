@@ -135,6 +135,8 @@ LONG_STATE='reduce=.%2B[$event]'
     tool_and_address esdb-read s --from 1
     both_answers from=1
     python_read from_position=1
+    small_answer '/streams/new?fail-if=[{"types":["Booked"]}]' --json '{"event_type":"T"}'
+    in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", types="Booked"))'
     in_sql
 }
 
@@ -251,6 +253,8 @@ asks_for_times() {
     printf 'n,m\n1,1\nx,1\n' >input
     tool_and_address esdb-append --csv -t T s
     small_answer '/streams/s?csv&type=T' --data-binary @input
+    echo 2024-03-05,Bakery,-7.80 >input # a lone row, which is taken as the header
+    tool_and_address esdb-append --csv -t T s
 }
 
 @test "file-identity: no file has what was imported from a pipe" {

@@ -457,3 +457,18 @@ dates_in_messages() {
     finds 1 app "${window[@]}" --parse '<_> took <ms>' --select '.data.ms > 1' --strict
     run -9 esdb-read app --log-time .data --since 2024-03-01 --parse '<_> took <ms>' --strict
 }
+
+@test "lines in the store inherit their time from archived ones" {
+    printf '%b\n' '2024-03-01 10:00:00 a' '\tat b' '\tat c' '\tat d' '\tat e' '2024-03-02 10:00:00 f' | esdb-append -q --lines -t Line cut
+    logged() { esdb-read cut --strict --with-archive --log-time .data --jq .logged_us "$@"; }
+    logged >whole
+    for border in 1 2 3; do
+        esdb-scavenge -q --no-require-snapshot --before-version $border --archive cut
+        run -0 logged
+        assert_output "$(cat whole)"
+        run -0 logged --reverse
+        assert_output "$(tac whole)"
+        run -0 logged --versions 4..
+        assert_output "$(tail -n 2 whole)"
+    done
+}

@@ -98,3 +98,16 @@ counts() {
     counts 1 -t Line --parse combined --select '.data.bytes < 100 and .data.bytes != null'
     counts 4 -t Request --select '.data.retries < 3'
 }
+
+@test "no advice garbles or drops an amount with a comma" {
+    printf '{"data":{"size":"%s"}}\n' n/a 20.00 1,250.00 | esdb-append -q -t Row bank
+    for first in 0 1; do
+        run -0 --separate-stderr esdb-read bank --versions $first.. --select '.data.size > 100' --count
+        advice=${stderr#*as in }
+        run -8 esdb-read bank --versions $first.. --select "${advice% \[*}" --count
+    done
+    run -9 esdb-read bank --versions 2.. --select '.data.size > 100' --strict
+    refute_output --partial tonumber
+    run -8 esdb-read bank --versions 2.. --sum .data.size
+    refute_output --partial tonumber
+}
