@@ -35,12 +35,13 @@ void cmd_trace_removals_add(struct cmd_trace_removals *r, struct esdb_text strea
 }
 
 void cmd_trace_removals_end(struct cmd_trace_removals *r, esdb *db) {
+    const struct esdb_text streams = cmd_buffer_text(&r->streams);
     struct esdb_query own = r->range;
     struct esdb_error why = {0};
 
     own.flags = ESDB_LITERAL;
-    own.streams = (const void *)cmd_buffer_text(&r->streams).at;
-    own.stream_count = r->streams.len / sizeof *own.streams;
+    own.streams = (const void *)r->streams.at;
+    own.stream_count = streams.len / sizeof *own.streams;
 
     const int rc = own.stream_count > 0 ? esdb_range_lacks(db, &own, ESDB_LACK_REMOVED, &why) : 0;
 

@@ -102,7 +102,7 @@ strict    esdb-tail --until-end --since 2024-03-01
 strict    esdb-tail --until-end --from 2024-03-01
 everybody esdb-read --from 1
 everybody esdb-fold --since 2024-03-01
-nobody    esdb-read --from start
+nobody    esdb-read --versions 0..
 nobody    esdb-read --since 2024-03-06
 nobody    esdb-read --since 2024-03-01 -r -n 1
 nobody    esdb-read --since 2024-03-01 --with-archive
@@ -119,7 +119,7 @@ END
     done
     expect 409 GET '/streams/web?since=2024-03-01&log-time=.epoch_us&strict'
     assert_output --partial 'no-warn=removed-events, or from=TIME'
-    for parameters in from=start 'follow&until-end' 'since=2024-03-01&reverse&limit=1'; do
+    for parameters in versions=0.. 'follow&until-end&from=start' 'since=2024-03-01&reverse&limit=1'; do
         expect 200 GET "/streams/web?$parameters&strict"
     done
     run -1 "$REPO/tests/python/bin/python3" -uc "
