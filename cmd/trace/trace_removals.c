@@ -45,6 +45,10 @@ void cmd_trace_removals_end(struct cmd_trace_removals *r, esdb *db) {
 
     const int rc = own.stream_count > 0 ? esdb_range_lacks(db, &own, ESDB_LACK_REMOVED, &why) : 0;
 
+    if (r->is_wanted) { /* the message follows the trace */
+        cmd_print_flush(cmd_stdout());
+        cmd_out_flush(cmd_stdout());
+    }
     if (rc < 0)
         es_caution(ES_WARN_REMOVED_EVENTS, "cannot tell whether events were removed: %s", why.text);
     else if (rc == 1)
