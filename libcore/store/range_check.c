@@ -2,12 +2,14 @@
 #include "libcore/store/range_check.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/filter/union.h"
 #include "libcore/index/link_stream.h"
+#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/lost_versions.h"
@@ -123,6 +125,23 @@ static int check_truncation(void *context, const struct esdb_event *e, struct es
 
 /* ---- the question ---- */
 
+/* Returns false if no stream that begins like one of the query's has a tombstone. */
+static bool may_have_tombstones(esdb *db, const struct esdb_query *q) {
+    for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_ALL | ESDB_REGEX)); i++) {
+        struct esdb_text prefix = {q->streams[i].at, 0}, *names;
+        char room[FMT_NAME_ROOM];
+        size_t count;
+        while (prefix.len < MIN(q->streams[i].len, FMT_STREAM_ID_MAX) && !strchr("*?\\", prefix.at[prefix.len]))
+            prefix.len++;
+        if (es_stream_names(db, fmt_name_join(room, FMT_META_PREFIX, prefix), &names, &count, NULL) < 0)
+            return true;
+        free(names);
+        if (count > 0)
+            return true;
+    }
+    return q->flags & (ESDB_ALL | ESDB_REGEX);
+}
+
 static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
     struct search s = {.db = db, .check = check, .range = *q};
     uint64_t end, tombstones_end, logged_since_us;
@@ -131,7 +150,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
         return rc;
     if (es_head_tombstones(db, 0, &tombstones_end)) /* the later events may have no index yet, and need no search */
         end = MIN(end, tombstones_end);
-    if (end <= q->from_position || q->limit == 0)
+    if (end <= q->from_position || q->limit == 0 || (check->is_for_append && !may_have_tombstones(db, q)))
         return 0;
     s.range.as_of = MIN(q->as_of, end - 1);
     /* A line is logged before it is appended, so what was appended before this time was not asked for. */

@@ -97,8 +97,9 @@ static int stop_at_first_match(esdb *db, const struct esdb_query *q, uint64_t *e
 
 static void warn_of_removals(esdb *db, const struct esdb_query *q) {
     struct esdb_error why = {0};
-    const int rc = esdb_range_lacks(db, q, ESDB_LACK_REMOVED, &why);
-    if (rc == 1)
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .is_for_append = true};
+    const int rc = es_range_check(db, q, &check, &why);
+    if (rc == ESDB_EINCOMPLETE)
         es_warn(ES_WARN_REMOVED_EVENTS, "%s (" ES_DECISION_ADVICE ")", why.text);
     else if (rc < 0)
         es_warn(ES_WARN_REMOVED_EVENTS, "cannot tell whether events were removed: %s", why.text);
