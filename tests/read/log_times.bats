@@ -461,7 +461,7 @@ dates_in_messages() {
 @test "lines in the store inherit their time from archived ones" {
     printf '%b\n' '2024-03-01 10:00:00 a' '\tat b' '\tat c' '\tat d' '\tat e' '2024-03-02 10:00:00 f' | esdb-append -q --lines -t Line cut
     logged() { esdb-read cut --strict --with-archive --log-time .data --jq .logged_us "$@"; }
-    logged >whole
+    logged --versions 0.. >whole
     for border in 1 2 3; do
         esdb-scavenge -q --no-require-snapshot --before-version $border --archive cut
         run -0 logged
