@@ -63,9 +63,8 @@ const struct es_option es_consistency_options[] = {
 };
 
 const struct es_option es_warning_options[] = {
-    {0, "no-warn", "NAME", "accept the warning that ends with [NAME], and do not print it; may be repeated",
-     ES_OPT_NO_WARN, .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_1_0,
-     .rest_help = "accept the warning that ends with this name, and do not send it"},
+    {0, "no-warn", "NAME", "silence the warning that ends with [NAME]; may be repeated", ES_OPT_NO_WARN,
+     .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_1_0, .rest_help = "silence the warning that ends with this name"},
     {0, "strict", NULL, "exit with status 9 after a warning that the result may be wrong or incomplete", ES_OPT_STRICT,
      .flags = ES_REMOTE | ES_SINCE_1_0,
      .rest_help = "fail if there is a warning that the result may be wrong or incomplete"},

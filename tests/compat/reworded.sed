@@ -68,6 +68,7 @@ s/with \(-*\)count-by: rank the groups by this column, like count, mean or p99/w
 s/stop when all events that existed at the start are processed/stop after the events that existed at the start/
 /^option\tesdb-tail\t/s/stop at the current end of the store/the same as --once, but only without --name/
 s/verify, restore, delete: print nothing/verify, restore, delete, relocate: print nothing/
+s/accept \(the warning that ends with [^,]*\), and do not [a-z]* it/silence \1/
 
 # Options that have got a second name.
 s/\t\t--output\tFORMAT\t/\t-o\t--output\tFORMAT\t/

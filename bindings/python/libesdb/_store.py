@@ -38,7 +38,8 @@ from ._query import (
     Selection,
     as_query,
     check_can_follow,
-    encode_query, has_range,
+    encode_query,
+    has_range,
     leave_out_later_archives,
     set_subscribed_query,
 )
@@ -651,7 +652,7 @@ class Store:
                 setattr(covered, "from_position" if q.flags & c.REVERSE else "to_position", last.position)
                 missing = ask(c.range_lacks, handle.db, covered, c.LACK_REMOVED)
         if missing:
-            advice = 'read(archive=True) includes any that were archived; no_warn="removed-events" accepts the result'
+            advice = 'read(archive=True) includes any that were archived; no_warn="removed-events" silences this warning'
             warn("removed-events", f"{missing} ({advice})")
 
     def _reader(
