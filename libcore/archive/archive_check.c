@@ -44,6 +44,15 @@ static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
     return version;
 }
 
+/* Its key may hide that the store's own events with those versions are in a former directory. */
+static bool is_of_other_history(const struct es_listed_archive *e) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    enum es_archive_owner owner;
+    return e->location->db->settings.restored &&
+           es_archive_owner_of(e->location, es_listed_archive_key(e, key), &owner, NULL) == 0 &&
+           owner == ES_ARCHIVE_OF_OTHER_HISTORY;
+}
+
 /* Narrows *first .. *last to the first range in it that no archive has. Returns false if there is none. */
 static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                      uint64_t *last) {
@@ -55,6 +64,8 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
             break;
         const bool is_trusted = c->trusts_keys && !e->location->is_only_configured;
         if (e->to < *first || (!is_trusted && es_archive_is_foreign(e->location, es_listed_archive_key(e, key))))
+            continue;
+        if (c->filling && is_of_other_history(e))
             continue;
         if (e->from > *first)
             *last = e->from - 1;

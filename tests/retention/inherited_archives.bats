@@ -189,3 +189,11 @@ replace_original() {
     silently esdb-scavenge -q -S by-id --compact-only --archive=cold
     assert_equal "$(esdb-archive read a -R --jq .event_id | xargs)" '1.1 1.3'
 }
+
+@test "an archive of the lost history does not keep a reader from a former directory" {
+    ESDB_STORE=store night lost
+    add 2
+    esdb-scavenge -q --archive=other
+    run -0 esdb-read a --with-archive --count
+    assert_output 10
+}
