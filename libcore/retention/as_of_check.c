@@ -166,11 +166,14 @@ static int tell(struct esdb_error *err, const char *what, struct esdb_text strea
 }
 
 static int tell_removed(const struct past *p, struct esdb_text stream, struct esdb_error *err) {
-    char searched[ES_SEARCHED_ROOM], what[sizeof err->text];
-    const bool has_several = p->place && p->place->set;
-    snprintf(what, sizeof what, ": some events of that time have since been removed%s%.400s",
-             has_several ? ", and are not in " : "", has_several ? es_archive_searched(p->place, searched) : "");
-    return tell(err, what, stream);
+    char searched[ES_SEARCHED_ROOM];
+    tell(err, ": some events of that time have since been removed", stream);
+    if (err && p->place && p->place->set) {
+        const size_t len = strlen(err->text);
+        snprintf(err->text + len, sizeof err->text - len, ", and are not in %s",
+                 es_archive_searched(p->place, searched));
+    }
+    return 1;
 }
 
 /* Finds the first stream with missing events. Returns 1 if there is one. */
