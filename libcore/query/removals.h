@@ -3,7 +3,8 @@
  * they missed events, or that an archive is missing. FORMAT.md section 6.
  *
  * The positions and times of a record are bounds: none of its events precedes the first ones or follows the last ones. A restore
- * cuts records whose events are gone, so in a restored store the bounds can be far from the events, and overlap those of other records. */
+ * cuts records whose events are gone, so in a restored store the bounds can be far from the events, and overlap those of other records.
+ * Its last versions may have no event, since a restore that cannot tell how long a stream was skips some. */
 #ifndef ES_QUERY_REMOVALS_H
 #define ES_QUERY_REMOVALS_H
 

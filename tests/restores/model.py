@@ -61,6 +61,7 @@ class History:
     archive_policies: dict[int, tuple[str, str]] = dataclasses.field(default_factory=dict)  # likewise stream and place; '': withdrawn
     moves: dict[str, tuple[str, Span]] = dataclasses.field(default_factory=dict)  # where the archives of a former place are now
     expired: dict[Event, Span] = dataclasses.field(default_factory=dict)  # their archives were deleted
+    expiry_end: int = 0  # the position after the newest list of expired archives; compaction removes the older lists
     disk: int = 0  # the step that chose the present place outside the store
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
@@ -146,7 +147,7 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
         was_erased = had_happened(past.erased.get(event.name), past.end)
         was_removed = had_happened(past.removed.get(event), past.end)
         place = past.archived.get(event)
-        if event in past.expired and had_happened(past.expired[event], past.end) is not Answer.YES:
+        if event in past.expired and (past.expiry_end > past.end or had_happened(past.expired[event], past.end) is not Answer.YES):
             losses.possible.add(event.stream)
             continue
         if was_erased is Answer.YES or (was_removed is Answer.YES and not place):

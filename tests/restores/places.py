@@ -80,6 +80,8 @@ class Expire(Step):
         if young := [e for e in gone if e.epoch_us > last.epoch_us or e.stream != last.stream]:
             raise world.diverged('an expiry deletes events that it should keep', names(young))
         span = world.note_end(read_log(world).end)
+        if keys:
+            store.expiry_end = span.end
         for event in gone:
             if store.archived[event] in (policies | {OWN} if is_default else {place}):  # otherwise it was a spare copy
                 del store.archived[event]
@@ -108,6 +110,8 @@ def repeat_later_changes(world: World, end: int) -> None:
         world.require(world.run('esdb-archive', 'delete', '--lost', *unknown), 'giving up expired archives', 0, 4)
         world.note_end(read_log(world).end)
     store.expired.update(dict.fromkeys(later, Span(world.step, end, max(store.end, end + 1))))
+    if store.expiry_end > end:
+        store.expiry_end = store.end
     for old, (new, span) in list(store.moves.items()):
         if span.end > end:
             relocate(world, old, new, 0, 4)

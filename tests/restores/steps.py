@@ -373,7 +373,9 @@ class Tail(Step):
             removed = unread & store.removed.keys()
             if before and result.status != 9 and any(not store.is_erased(e) for e in removed):
                 world.complain('a cursor file silently skips removed events', names(removed))
-            if result.status == 9 and not removed and not truncates_erased(store, before, unread):
+            # A second restore may record a removal of the first one again, with a bound that lies beyond the reader's position.
+            is_restored_again = before is not None and before.incarnation not in (0, store.incarnation)
+            if result.status == 9 and not removed and not is_restored_again and not truncates_erased(store, before, unread):
                 world.complain('a reader with a cursor file is told of a loss, but has missed nothing', result)
         elif skipped := unread & set(store.visible()) - set(got):
             world.complain(f'a cursor file of another history skips events, with status {result.status}', names(skipped))

@@ -139,3 +139,15 @@ restore_into_archive() {
 with libesdb.Store("store") as store: print(len(store.load_aggregate("a", archive=True).events))'
     assert_output 23
 }
+
+@test "a range finds the last event before versions that a restore has skipped" {
+    local point
+    add a first
+    printf '%070000d\n' 0 | esdb-append -q --lines -t A z
+    for _ in {1..12}; do printf '%020000d\n' 0 | esdb-append -q --lines -t A a; done
+    point=$(esdb-read a --first --jq .position)
+    archive a
+    restore_to "$point"
+    run -0 esdb-read a --with-archive=out --from "$point" --to "$point" --count
+    assert_output 1
+}

@@ -89,7 +89,11 @@ static int group_by_stream(struct es_archive_merge *m, struct esdb_error *err) {
 }
 
 static int mark_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
-    struct es_archived_stream *s = find_stream(context, r->stream);
+    const struct es_archive_merge *m = context;
+    struct es_archived_stream *s = find_stream(m, r->stream);
+    /* Earlier versions must precede a landmark. But a restore may have skipped the last versions of a record, whose last position
+     * can then be that of an earlier one. */
+    const uint64_t last_position = r->last_position + m->sieve.db->settings.restored;
     (void)err;
     if (s && r->first_epoch_us > 0)
         es_archived_stream_mark(s, ES_LOWER_BOUND,
@@ -99,7 +103,7 @@ static int mark_removal(void *context, const struct es_removal *r, struct esdb_e
                                 (struct es_landmark){r->added_version, r->added_position, r->added_epoch_us});
     if (s && r->last_epoch_us > 0)
         es_archived_stream_mark(s, ES_UPPER_BOUND,
-                                (struct es_landmark){r->last_version, r->last_position, r->last_epoch_us});
+                                (struct es_landmark){r->last_version, last_position, r->last_epoch_us});
     return 0;
 }
 
