@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 
 #include "libcore/base/error.h"
 #include "libcore/base/warning.h"
@@ -74,7 +73,7 @@ int es_lock_file_take(struct es_lock_file *lock, int dir, const char *name, cons
     const enum es_fs fs = es_fs_of(dir);
     if (fs == ES_FS_NETWORK || fs == ES_FS_FUSE)
         es_hint("%s: cannot be locked against other hosts (%s: %s); let only one host change it at a time", path, name,
-                strerror(-rc));
+                esdb_strerror(rc));
     return 0;
 }
 
