@@ -7,13 +7,13 @@
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/archive_set.h"
+#include "libcore/archive/archive_wait.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
 
 #define USUAL_WAIT_MS 5000
-#define EXPIRY_WAIT_MS (60 * 60 * 1000)
 
 /* One run over all locations. */
 struct run {
@@ -89,7 +89,7 @@ static int expire(struct run *run, struct es_expiry *x, struct esdb_error *err) 
     return rc;
 }
 
-/* `directory` NULL: the store's own folder. The nightly jobs of several nodes may share a directory, so it is worth a long wait. */
+/* `directory` NULL: the store's own folder. */
 static int open_location(struct run *run, const char *directory, int wait_ms, esdb_archive **out,
                          struct esdb_error *err) {
     const unsigned flags = run->r->dry_run ? ESDB_READ : ESDB_APPEND;
@@ -109,7 +109,7 @@ static void expire_in(struct run *run, const char *directory, bool is_needed, st
     struct esdb_error err = {0};
     *x = (struct es_expiry){
         .before_us = run->before_us, .may_be_empty = !is_needed, .on_unread = report_unread, .context = &run->status};
-    int rc = open_location(run, directory, is_needed ? EXPIRY_WAIT_MS : 0, &x->location, &err);
+    int rc = open_location(run, directory, is_needed ? ES_ARCHIVE_LONG_WAIT_MS : 0, &x->location, &err);
     if (rc == 0)
         rc = expire(run, x, &err);
     esdb_archive_close(x->location);

@@ -4,8 +4,6 @@
 
 #include "libcore/archive/archive.h"
 
-#define LONG_WAIT_MS (60 * 60 * 1000)
-
 static bool allows_long_waits;
 
 void es_archive_allow_long_waits(void) {
@@ -29,5 +27,5 @@ static bool is_in_lock_order(const esdb_archive *a) {
 
 uint64_t es_archive_wait_ms(const esdb_archive *a) {
     const bool waits_long = allows_long_waits && !es_archive_is_in_store(a) && is_in_lock_order(a);
-    return waits_long ? LONG_WAIT_MS : (uint64_t)a->db->lock_timeout_ms;
+    return waits_long ? ES_ARCHIVE_LONG_WAIT_MS : (uint64_t)a->db->lock_timeout_ms;
 }

@@ -7,6 +7,9 @@
 
 #include "libcore/esdb.h"
 
+/* An expiry locks one directory at a time, so it may wait this long for the store's own folder too. */
+#define ES_ARCHIVE_LONG_WAIT_MS (60 * 60 * 1000)
+
 /* For a tool, before it starts any thread. Otherwise the time-out of the store's handle applies. */
 void es_archive_allow_long_waits(void);
 
