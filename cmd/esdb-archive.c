@@ -201,7 +201,8 @@ int main(int argc, char **argv) {
     if (r.action == PARSE_KEY)
         return cmd_finish(cmd_archive_parse_keys(&r, args.operands + 1, args.count - 1));
     if (r.action == RELOCATE)
-        return cmd_finish(cmd_archive_relocate(&r, args.operands[1], args.operands[2]));
+        return cmd_finish(cmd_archive_relocate(&r, cmd_archive_operand("relocate", args.operands[1]),
+                                               cmd_archive_operand("relocate", args.operands[2])));
     if (cmd_has("lost"))
         return cmd_finish(cmd_archive_give_up(&r, args.operands + 1, args.count - 1));
     if (r.action == READ) {

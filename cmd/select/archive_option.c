@@ -36,6 +36,10 @@ static const char *where_of(const struct cmd_given *g) {
     return at;
 }
 
+const char *cmd_archive_operand(const char *action, char *operand) {
+    return where_of(&(struct cmd_given){.option = action, .value = operand});
+}
+
 const char *cmd_archive_where(const char *option) {
     const char *where = NULL;
     for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))

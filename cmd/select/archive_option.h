@@ -11,6 +11,9 @@
  * names none. */
 const char *cmd_archive_where(const char *option);
 
+/* Returns the location that an operand names. A file: URL is decoded in place. */
+const char *cmd_archive_operand(const char *action, char *operand);
+
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
 

@@ -216,6 +216,16 @@ check_kinds() {
     assert_not_exists own/a/0-1.archive
 }
 
+@test "relocate takes file: URLs" {
+    arrange policy
+    mv policy 'new disk'
+    run -2 esdb-archive relocate policy file:relative
+    assert_output --partial "relocate: 'file:relative' is not a local directory"
+    esdb-archive relocate -q "file:$PWD/policy" "file://$PWD/new%20disk"
+    run -0 esdb-read --with-archive a --count
+    assert_output 5
+}
+
 @test "advice asks for a location only if that is a command" {
     arrange policy
     run -9 esdb-read a --count --strict
