@@ -107,8 +107,11 @@ static int open_location(struct run *run, const char *directory, int wait_ms, es
  * releases *x. */
 static void expire_in(struct run *run, const char *directory, bool is_needed, struct es_expiry *x) {
     struct esdb_error err = {0};
-    *x = (struct es_expiry){
-        .before_us = run->before_us, .may_be_empty = !is_needed, .on_unread = report_unread, .context = &run->status};
+    *x = (struct es_expiry){.before_us = run->before_us,
+                            .may_be_empty = !is_needed,
+                            .follows_policies = directory && !run->r->archive,
+                            .on_unread = report_unread,
+                            .context = &run->status};
     int rc = open_location(run, directory, is_needed ? ES_ARCHIVE_LONG_WAIT_MS : 0, &x->location, &err);
     if (rc == 0)
         rc = expire(run, x, &err);
@@ -121,6 +124,11 @@ static void expire_in(struct run *run, const char *directory, bool is_needed, st
 static void finish(const struct run *run, const char *where, struct es_expiry *x) {
     if (x->of_other_history.len > 0)
         warn_of_other_history(x, where, run->r->dry_run);
+    if (x->has_spared)
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "a directory keeps old archives of streams whose policy names another location; to delete them, add "
+                "--archive=%s",
+                ES_SHELL_WORD(where));
     es_expiry_release(x);
 }
 

@@ -5,6 +5,7 @@
 #define ES_ARCHIVE_EVIDENCE_H
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/locations/archive_policy.h"
 
 /* Begins as zeros. The caller fills `wanted`. */
 struct es_evidence {
@@ -32,6 +33,10 @@ void es_evidence_release(struct es_evidence *v);
  * an archive of the abandoned history shows that the store never had them. `a` may be a set. */
 int es_archive_skip_unused(esdb_archive *a, struct esdb_text stream, uint64_t *version, uint64_t before,
                            struct esdb_error *err);
+
+/* Returns whether the stream has a policy that names another location than `a`, which is outside the store. */
+bool es_archive_belongs_elsewhere(const esdb_archive *a, const struct es_archive_policies *all,
+                                  struct esdb_text stream);
 
 /* Returns whether a location has only a spare copy of a stream's archives: a policy says where they belong, and the store has never
  * used this location. Deleting there says nothing about the archives that the store expects. */

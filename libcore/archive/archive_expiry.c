@@ -52,6 +52,9 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
     struct reading r = {.before_us = x->before_us};
     struct esdb_error why = {0};
     const struct es_archive_manifest *m = &r.manifest;
+    const bool is_spared = es_archive_belongs_elsewhere(x->location, &x->policies, ES_ARCHIVE_STREAM(e));
+    if (is_spared && x->has_spared)
+        return KEPT;
     const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);
     const bool is_read = rc == 0 || rc == -ECANCELED;
     const bool is_own = is_read && es_archive_owner_by(x->location->db, m) == ES_ARCHIVE_OWN;
@@ -61,7 +64,7 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
 
     if (is_of_other_history && es_buffer_add(&x->of_other_history, &old, sizeof old) < 0)
         return es_fail(err, -ENOMEM, "archives");
-    if (!may_expire)
+    if (!may_expire || (is_spared && !is_read))
         return KEPT;
     if (rc == ESDB_ECORRUPT || rc == ESDB_EDENIED || rc == ESDB_ECONFLICT || rc == -EACCES || rc == -EIO)
         x->on_unread(x->context, e->key, &why);
@@ -71,6 +74,10 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
         return KEPT;
     if (rc == -ECANCELED)
         return YOUNG;
+    if (is_spared) {
+        x->has_spared = true;
+        return KEPT;
+    }
     return es_buffer_add(&x->old, &old, sizeof old) < 0 ? es_fail(err, -ENOMEM, "archives") : OLD;
 }
 
@@ -113,6 +120,8 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
     es_stream_filter_release(&streams);
     if (rc == 0)
         rc = es_archive_rules_load(a->db, &x->rules, err);
+    if (rc == 0 && x->follows_policies)
+        rc = es_archive_policies_load(a->db, &x->policies, err);
     return rc == 0 ? judge_all(x, err) : rc;
 }
 
@@ -120,6 +129,7 @@ void es_expiry_release(struct es_expiry *x) {
     es_buffer_release(&x->old);
     es_buffer_release(&x->of_other_history);
     es_archive_rules_release(&x->rules);
+    es_archive_policies_release(&x->policies);
     free(x->entries);
 }
 

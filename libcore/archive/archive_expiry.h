@@ -6,6 +6,7 @@
 #define ES_ARCHIVE_EXPIRY_H
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/locations/archive_policy.h"
 
 struct es_old_archive {
     const struct es_archive_entry *entry; /* valid as long as the expiry */
@@ -17,12 +18,15 @@ struct es_expiry {
     /* Set by the caller; the rest begins as zeros. */
     esdb_archive *location;
     uint64_t before_us;
-    bool may_be_empty; /* other locations have the archives, so this one is not suspected of having lost them */
+    bool may_be_empty;     /* other locations have the archives, so this one is not suspected of having lost them */
+    bool follows_policies; /* spares the streams whose policy names another location */
     void (*on_unread)(void *context, const char *key, const struct esdb_error *why); /* such an archive is kept */
     void *context;
 
-    struct es_buffer old;              /* struct es_old_archive, by stream and version */
-    struct es_buffer of_other_history; /* the same; they are as old, but are kept */
+    struct es_buffer old;                /* struct es_old_archive, by stream and version */
+    struct es_buffer of_other_history;   /* the same; they are as old, but are kept */
+    bool has_spared;                     /* an old archive, because of follows_policies */
+    struct es_archive_policies policies; /* empty without follows_policies */
     struct es_archive_rules rules;
     struct es_archive_entry *entries;
     size_t entry_count;

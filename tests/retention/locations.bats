@@ -226,6 +226,21 @@ check_kinds() {
     assert_output 5
 }
 
+@test "an expiry spares a stream's former directory, even if the policy of other streams still names it" {
+    arrange former policy
+    esdb-stream set --max-count 1 --archive=former c
+    seq 2 | esdb-append -q --lines -t Line c
+    esdb-scavenge -q
+    assert_exists former/c/0-0.archive
+    run -0 esdb-archive delete -q --before -1d a c
+    assert_output ''
+    run -0 esdb-archive delete -q --before now a c
+    assert_output --partial "add --archive=$PWD/former"
+    assert_equal "$(find former policy -name '*.archive')" former/a/0-1.archive
+    esdb-archive delete -q --before now --archive=former a
+    assert_not_exists former/a/0-1.archive
+}
+
 @test "advice asks for a location only if that is a command" {
     arrange policy
     run -9 esdb-read a --count --strict
