@@ -315,11 +315,28 @@ int cmd_archive_give_up(const struct cmd_archive_request *r, char **keys, int co
     return status;
 }
 
+/* A user who was told that an archive is damaged means that copy, and must not lose the good one. */
+static int check_other_copies(esdb_archive *a, esdb_archive *holder, const char *key, struct esdb_error *err) {
+    struct es_archive_member *m;
+    struct esdb_archive_info info;
+    for (size_t i = 0; (m = es_archive_member_at(a, i)); i++) {
+        esdb_archive *other = es_archive_member_open(a, m);
+        if (other && other != holder && esdb_archive_verify(other, key, &info, NULL) == ESDB_ECORRUPT &&
+            esdb_archive_verify(holder, key, &info, NULL) == 0)
+            return es_fail(err, ESDB_ECONFLICT,
+                           "%s: is intact in %s, so nothing was deleted; to delete its damaged copy, add --archive=%s",
+                           key, esdb_archive_where(holder), ES_SHELL_WORD(m->location->where));
+    }
+    return 0;
+}
+
 /* Deletes the first copy only, since another one may be the reason why the user can spare it. */
 static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_member *m;
     esdb_archive *holder, *writer = NULL;
     int rc = es_archive_holder(a, key, &holder, err);
+    if (rc == 0)
+        rc = check_other_copies(a, holder, key, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; (m = es_archive_member_at(a, i)) && m->handle != holder;)

@@ -241,6 +241,20 @@ check_kinds() {
     assert_not_exists former/a/0-1.archive
 }
 
+@test "delete does not take the intact copy of an archive for the damaged one" {
+    arrange former policy
+    mkdir -p store/archive/a
+    for damaged in former own; do
+        echo damage >"$damaged/a/2-3.archive"
+        run -5 esdb-verify -q
+        run -3 esdb-archive delete a/2-3.archive
+        esdb-archive delete a/2-3.archive "${output##* }"
+        esdb-verify -q
+        run -0 esdb-read --with-archive a --count
+        assert_output 5
+    done
+}
+
 @test "advice asks for a location only if that is a command" {
     arrange policy
     run -9 esdb-read a --count --strict
