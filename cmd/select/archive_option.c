@@ -6,10 +6,11 @@
 #include <strings.h>
 
 #include "cmd/config/config.h"
-#include "cmd/process/served.h"
 #include "format/text/hex.h"
 
 #define PLACES_MAX 64
+
+/* Set for every tool that the server runs, on any route. It is empty if no location is configured. */
 #define SERVERS_ARCHIVE "ESDB_HIDDEN_ARCHIVE"
 
 /* Converts a file: URL (RFC 8089) to an absolute path on this host, and decodes %XX. */
@@ -80,13 +81,14 @@ int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive *
 
 void cmd_pass_on_configured_archive(void) {
     const char *configured = cmd_configured_archive();
-    if (configured)
-        setenv(SERVERS_ARCHIVE, configured, 1);
+    setenv(SERVERS_ARCHIVE, configured ? configured : "", 1);
 }
 
 int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err) {
-    const bool is_served = cmd_is_served();
+    const char *of_server = getenv(SERVERS_ARCHIVE);
     if (where)
         return esdb_archive_open(db, where, ESDB_READ, out, err);
-    return es_archive_open_set(db, is_served ? getenv(SERVERS_ARCHIVE) : cmd_configured_archive(), is_served, out, err);
+    if (of_server)
+        return es_archive_open_set(db, of_server[0] ? of_server : NULL, true, out, err);
+    return es_archive_open_set(db, cmd_configured_archive(), false, out, err);
 }
