@@ -40,6 +40,22 @@ static int record(esdb *db, const struct es_archive_entry *e, bool has_copies, s
     return rc;
 }
 
+/* Fails unless the archives whose keys cover an intact one really have its versions. Giving those versions up instead would
+ * make other nodes delete their good copies of a file that is damaged only here. */
+static int check_duplicate(esdb_archive *a, const struct es_archive_rules *rules, const struct es_archive_entry *e,
+                           struct esdb_error *err) {
+    struct es_evidence others = {0};
+    es_evidence_want(&others, a->db, e);
+    int rc = es_evidence_gather(&others, a, e->key, err);
+    if (rc == 0 && es_coverage_lacks(&others.verified, rules, e))
+        rc = es_fail(err, ESDB_ECONFLICT,
+                     "%s: was not deleted, because another archive of these versions is damaged or not this store's; "
+                     "find it with esdb-archive verify, and remove it first",
+                     e->key);
+    es_evidence_release(&others);
+    return rc;
+}
+
 /* The cluster loses nothing with a duplicate, or with a damaged copy that another node can replace. A file that is not
  * an intact archive of the cluster never takes other copies with it. */
 static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
@@ -56,6 +72,8 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
         rc = es_census_cover_others(a->db, LISTS_MS, &remaining, NULL, err);
     if (rc == 0 && es_coverage_lacks(&remaining, &rules, e))
         rc = record(a->db, e, is_intact, err);
+    else if (rc == 0 && is_intact)
+        rc = check_duplicate(a, &rules, e, err);
     es_archive_rules_release(&rules);
     es_coverage_release(&remaining);
     return rc;

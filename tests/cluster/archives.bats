@@ -151,6 +151,16 @@ only_on_stopped_c() {
     assert_equal "$(esdb-read -S b s --with-archive --count)" 1
 }
 
+@test "an archive is not deleted as the duplicate of a damaged one" {
+    cluster_start a
+    archived a
+    echo damage >a/archive/s/0-9.archive
+    run -3 esdb-archive -S a delete $key
+    assert_output --partial 'another archive of these versions is damaged'
+    esdb-archive -S a delete s/0-9.archive
+    assert_equal "$(esdb-read -S a s --with-archive --count)" 10
+}
+
 @test "a location outside the store counts for the nodes that have found it, and no daemon touches it" {
     cluster_start a b c
     archived c --archive=cold
