@@ -25,9 +25,17 @@ END
     chmod +x keep
 }
 
+where_is() {
+    case $1 in
+    own) echo store/archive ;;
+    command) echo "exec:$here/keep $PWD/command" ;;
+    *) echo "$1" ;;
+    esac
+}
+
 # arrange KIND...: enters a new directory with a store of five events. Each location gets an archive of two, whose key is in $keys.
 arrange() {
-    local kind where before=0
+    local kind before=0
     cd "$(mktemp -d "$here/XXX")" || return
     export ESDB_STORE=$PWD/store ESDB_CONFIG=$PWD/config
     keys=()
@@ -37,14 +45,9 @@ arrange() {
     esdb-proof start
     seq 0 4 | esdb-append -q --lines -t Line a
     for kind; do
-        case $kind in
-        own) where=store/archive ;;
-        command) where="exec:$here/keep $PWD/command" ;;
-        *) where=$kind ;;
-        esac
         keys+=("a/$before-$((before + 1)).archive")
         before=$((before + 2))
-        esdb-scavenge -q --archive="$where" --before-version "$before" --no-require-snapshot a
+        esdb-scavenge -q --archive="$(where_is "$kind")" --before-version "$before" --no-require-snapshot a
     done
     [[ $* != *policy* ]] || esdb-stream set --archive=policy a
     [[ $* != *configured* ]] || echo "defaults: {retention: {archive: $PWD/configured}}" >config
@@ -83,6 +86,14 @@ check_readers() {
             assert_output --regexp '^5$|"state":5'
         fi
     done <<<"$READERS"
+    http GET '/streams/a?with-archive&count'
+    if [[ $* == *command* ]]; then
+        assert_equal "$CODE" 409
+        assert_output --partial 'not searched: a command'
+        refute_output --partial exec:
+    else
+        assert_equal "$CODE $output" '200 5'
+    fi
     stop_server
 }
 
@@ -125,8 +136,31 @@ check_expired() {
     assert_exists "$1/$2"
 }
 
+# check_backup KIND KEY
+check_backup() {
+    if [ "$1" = own ]; then
+        cmp "own/$2" "backup/archive/$2"
+    else
+        grep -q "$PWD/$1.* not part of a backup" backed-up
+    fi
+}
+
+# check_damage KIND KEY
+check_damage() {
+    mv "$1/$2" intact
+    echo damage >"$1/$2"
+    if [ "$1" = command ]; then
+        run -0 esdb-verify -q
+        assert_output --regexp "not checked: .*$PWD/command"
+    else
+        run -5 esdb-verify -q
+        assert_output --partial "$2"
+    fi
+    mv intact "$1/$2"
+}
+
 check_kinds() {
-    local i kinds=("$@")
+    local nth kinds=("$@")
     echo "locations: $*"
     arrange "$@"
     esdb-token keygen key >signer
@@ -138,24 +172,86 @@ check_kinds() {
     esdb-stat --json >stat
     run esdb-doctor --json
     echo "$output" >doctor
-    for i in "${!kinds[@]}"; do
-        check_reports "${kinds[i]}" "${keys[i]}"
-        check_key "${kinds[i]}" "${keys[i]}"
+    esdb-backup backup 2>backed-up
+    for nth in "${!kinds[@]}"; do
+        check_reports "${kinds[nth]}" "${keys[nth]}"
+        check_backup "${kinds[nth]}" "${keys[nth]}"
+        check_damage "${kinds[nth]}" "${keys[nth]}"
+        check_key "${kinds[nth]}" "${keys[nth]}"
     done
     run -0 esdb-archive delete -q --before now a
     if [[ $* == *configured* ]]; then assert_output --partial "--archive=$PWD/configured"; else assert_output ''; fi
     as_if_watched esdb-archive delete --before now a 2>person
-    for i in "${!kinds[@]}"; do check_expired "${kinds[i]}" "${keys[i]}"; done
+    for nth in "${!kinds[@]}"; do check_expired "${kinds[nth]}" "${keys[nth]}"; done
     assert_not_exists ran
 }
 
-@test "each action finds each kind of location, alone and in pairs, and deletes only from the store and its policies" {
+# check_removal STATUS TEXT SCAVENGE-OPTION...: the scavenge removes the events with that text from the locations in $kinds,
+# or names those that it has left out and exits with that status.
+check_removal() {
+    local failure=$1 text=$2 kind where left=()
+    shift 2
+    for kind in "${kinds[@]}"; do has_text "$kind" "$text"; done
+    run esdb-scavenge -q "$@"
+    for kind in "${kinds[@]}"; do
+        [[ $kind == former || $kind == command ]] || continue
+        assert_output --regexp "not examined: .*$PWD/$kind"
+        has_text "$kind" "$text"
+        left+=("$(where_is "$kind")")
+    done
+    assert_equal "$status" $((${#left[@]} > 0 ? failure : 0))
+    for where in "${left[@]}"; do run esdb-scavenge -q --archive="$where"; done
+    assert_success
+    for kind in "${kinds[@]}"; do run -1 has_text "$kind" "$text"; done
+}
+
+# has_text KIND TEXT
+has_text() {
+    find "$1/" -name '*.archive' -exec tar -xOf {} events.jsonl ';' >archived
+    grep -q "$2" archived
+}
+
+check_changes() {
+    local kind kinds=("$@") erasures
+    echo "locations: $*"
+    arrange "$@"
+    for kind; do
+        esdb-archive read --archive="$(where_is "$kind")" a -n 1 --jq .event_id -R
+    done >ids
+    mapfile -t erasures < <(sed 's/^/--erase=/' ids)
+    check_removal 4 "$(<ids)" "${erasures[@]}"
+
+    # A scavenge writes where the policy says, or else where the configuration says. Without either, it has to be told.
+    local target=own options=(--archive)
+    for kind in configured policy; do
+        [[ $* != *$kind* ]] || target=$kind options=()
+    done
+    echo 5 | esdb-append -q --lines -t Line a
+    run -0 esdb-scavenge -q "${options[@]}" --before-version 5 --no-require-snapshot a
+    assert_output ''
+    has_text "$target" '"version":4'
+
+    esdb-stream delete --hard --confirm a a
+    check_removal 9 '"stream_id":"a"'
+}
+
+# alone_and_in_pairs CHECK
+alone_and_in_pairs() {
+    local check=$1 first second
     set -- own policy configured former command
     for first; do
         shift
-        check_kinds "$first"
-        for second; do check_kinds "$first" "$second"; done
+        "$check" "$first"
+        for second; do "$check" "$first" "$second"; done
     done
+}
+
+@test "each action finds each kind of location, alone and in pairs, and deletes only from the store and its policies" {
+    alone_and_in_pairs check_kinds
+}
+
+@test "erasures, scavenges and hard deletions reach each kind of location or name it, alone and in pairs" {
+    alone_and_in_pairs check_changes
 }
 
 @test "a location that is gone fails only the reads that need it" {
@@ -206,6 +302,8 @@ check_kinds() {
     start_server
     run -0 esdb-read -S "$URL" --with-archive a --count
     assert_output 5
+    expect 200 GET '/streams/a?with-archive&count'
+    assert_output 5
 }
 
 @test "delete removes one of two copies, and names the other" {
@@ -243,16 +341,13 @@ check_kinds() {
 
 @test "delete does not take the intact copy of an archive for the damaged one" {
     arrange former policy
-    mkdir -p store/archive/a
-    for damaged in former own; do
-        echo damage >"$damaged/a/2-3.archive"
-        run -5 esdb-verify -q
-        run -3 esdb-archive delete a/2-3.archive
-        esdb-archive delete a/2-3.archive "${output##* }"
-        esdb-verify -q
-        run -0 esdb-read --with-archive a --count
-        assert_output 5
-    done
+    echo damage >former/a/2-3.archive
+    run -3 esdb-archive delete a/2-3.archive
+    assert_output --partial "add --archive=$PWD/former"
+    esdb-archive delete a/2-3.archive --archive=former
+    esdb-verify -q
+    run -0 esdb-read --with-archive a --count
+    assert_output 5
 }
 
 @test "advice asks for a location only if that is a command" {
