@@ -5,7 +5,9 @@
  *   policy       if it passes es_archive_check_directory()                   unless it is inherited
  *   configured   yes                                                         no
  *   former       if it passes that check; read only for what others lack     no
- *   command      no                                                          no */
+ *   command      no                                                          no
+ *
+ * In a policy's directory, an expiry also spares the streams whose policy names another location. */
 #ifndef ES_LOCATIONS_H
 #define ES_LOCATIONS_H
 
