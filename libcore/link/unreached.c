@@ -102,7 +102,8 @@ static int open_for_stream(const struct hidden *h, struct esdb_text name, esdb_s
     return esdb_subscription_open(h->db, name, part, out, err);
 }
 
-/* Like check_link(). A projection has warnings of its own. */
+/* Like check_link(). A projection has warnings of its own. A running consumer is ahead of its checkpoint, and may itself be
+ * removing what it has handled, so only a person is told of it. */
 static int check_subscription(const struct hidden *h, struct esdb_text name, struct esdb_error *found) {
     struct esdb_subscription_info info;
     esdb_selector *selector = NULL;
@@ -113,7 +114,7 @@ static int check_subscription(const struct hidden *h, struct esdb_text name, str
         return rc == ESDB_ENOTFOUND ? ESDB_END : rc;
     rc = s->record.owner == ES_SUB_OWNER_PROJECTION ? ESDB_END : esdb_subscription_info(s, &info, found);
     if (rc == 0)
-        rc = esdb_selector_read(info.selector, &selector, found);
+        rc = info.held && !es_is_watched() ? ESDB_END : esdb_selector_read(info.selector, &selector, found);
     if (rc == 0)
         rc = find_first_hidden(h, selector, info.position, &position, found);
     if (rc == 0)

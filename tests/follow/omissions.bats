@@ -28,6 +28,19 @@ handle() {
     assert_equal "$(cut -d' ' -f5 <<<"$output" | xargs)" 'behind current parts'
 }
 
+@test "a handler that removes what it has handled is not warned of its own subscription, except at a terminal" {
+    handle 'esdb-stream truncate s --before "$ESDB_VERSION"'
+    assert_output ''
+    events 1 s | esdb-append -q
+    handle 'script -qec "esdb-stream delete s" /dev/null </dev/null'
+    assert_output --regexp 'subscription n had not processed .* may not get them'
+    events 1 s | esdb-append -q
+    start_server
+    ESDB_STORE=$URL handle 'esdb-stream delete s'
+    assert_output ''
+    run -4 esdb-read s
+}
+
 @test "truncating or deleting events that a link has yet to process warns" {
     esdb-link create l s --jq .
     esdb-link run --once
