@@ -4,15 +4,22 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cmd/common/cmd.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 
 #define ADVICE "a trace omits archives, but a read with --with-archive and --where KEY=ID searches them"
+#define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
+
+struct stream {
+    struct esdb_text name; /* first, for by_text() */
+    uint64_t first_version;
+};
 
 void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db) {
-    *r = (struct cmd_trace_removals){0};
+    *r = (struct cmd_trace_removals){.db = db, .first_us = UINT64_MAX};
     esdb_query_init(&r->range);
     r->range.flags = ESDB_ALL;
     r->is_wanted =
@@ -23,18 +30,37 @@ static int by_text(const void *a, const void *b) {
     return fmt_text_compare(*(const struct esdb_text *)a, *(const struct esdb_text *)b);
 }
 
-void cmd_trace_removals_add(struct cmd_trace_removals *r, struct esdb_text stream) {
-    if (!r->is_wanted || tfind(&stream, &r->names, by_text))
-        return;
+/* Returns the oldest version that the stream still has, or UINT64_MAX if that is unknown. */
+static uint64_t add_stream(struct cmd_trace_removals *r, struct esdb_text name) {
+    struct stream *const *known = tfind(&name, &r->names, by_text);
 
-    struct esdb_text *copy = cmd_alloc(sizeof *copy + stream.len);
+    if (known)
+        return (*known)->first_version;
 
-    *copy = (struct esdb_text){memcpy(copy + 1, stream.at, stream.len), stream.len};
-    es_buffer_add(&r->streams, copy, sizeof *copy);
-    r->streams.failed |= !tsearch(copy, &r->names, by_text);
+    struct stream *s = cmd_alloc(sizeof *s + name.len);
+    struct esdb_stream_info info;
+
+    s->name = (struct esdb_text){memcpy(s + 1, name.at, name.len), name.len};
+    s->first_version = esdb_stream_info(r->db, name, &info, NULL) == 0 ? (uint64_t)info.first_version : UINT64_MAX;
+    es_buffer_add(&r->streams, &s->name, sizeof s->name);
+    r->streams.failed |= !tsearch(s, &r->names, by_text);
+    return s->first_version;
 }
 
-void cmd_trace_removals_end(struct cmd_trace_removals *r, esdb *db) {
+void cmd_trace_removals_add(struct cmd_trace_removals *r, struct esdb_text stream, uint64_t version,
+                            uint64_t epoch_us) {
+    if (!r->is_wanted)
+        return;
+
+    const uint64_t first_version = add_stream(r, stream);
+
+    r->is_at_border |= version > 0 && version <= first_version;
+    r->first_us = MIN(r->first_us, epoch_us);
+    r->last_us = MAX(r->last_us, epoch_us);
+}
+
+void cmd_trace_removals_end(struct cmd_trace_removals *r) {
+    esdb *db = r->db;
     const struct esdb_text streams = cmd_buffer_text(&r->streams);
     struct esdb_query own = r->range;
     struct esdb_error why = {0};
@@ -42,6 +68,8 @@ void cmd_trace_removals_end(struct cmd_trace_removals *r, esdb *db) {
     own.flags = ESDB_LITERAL;
     own.streams = (const void *)r->streams.at;
     own.stream_count = streams.len / sizeof *own.streams;
+    if (own.stream_count > 0 && r->is_correlation && !r->is_at_border)
+        own.since_us = r->first_us - MIN(r->first_us, r->last_us - r->first_us + PAUSE_US);
 
     const int rc = own.stream_count > 0 ? esdb_range_lacks(db, &own, ESDB_LACK_REMOVED, &why) : 0;
 

@@ -26,7 +26,7 @@ static uint64_t position_of(const struct cmd_trace_request *r, const char *id) {
     return position;
 }
 
-/* In the graph of an event, only effects can be missing unnoticed, and they follow its first event. A correlation may begin anywhere. */
+/* In the graph of an event, only effects can be missing unnoticed, and they follow its first event. */
 static void warn_of_removals(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
     struct cmd_trace_removals removals;
     struct esdb_trace_info info;
@@ -37,12 +37,14 @@ static void warn_of_removals(const struct cmd_trace_request *r, const esdb_trace
     for (size_t i = 0; removals.is_wanted && i < info.nodes; i++) {
         const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
 
-        cmd_trace_removals_add(&removals, n->stream_id);
+        cmd_trace_removals_add(&removals, n->stream_id, n->version, n->epoch_us);
         first = MIN(first, n->positions[0]);
     }
     if (esdb_trace_find(t, fmt_text(id)) >= 0)
         removals.range.from_position = first;
-    cmd_trace_removals_end(&removals, r->db);
+    else
+        removals.is_correlation = true;
+    cmd_trace_removals_end(&removals);
 }
 
 /* ---- printing events ---- */
@@ -85,6 +87,7 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
     if (rc != 0)
         return cmd_report(rc, &err);
     cmd_trace_removals_begin(&removals, r->db);
+    removals.is_correlation = fmt_text_is(where.key, "correlation_id");
     if (without && removals.is_wanted)
         removals.range.from_position = position_of(r, without);
     while (r->printed < r->limit && !out->failed && (rc = esdb_cursor_next(cursor, &e, &err)) != ESDB_END) {
@@ -100,13 +103,13 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
                 status = rc;
                 break;
             }
-            cmd_trace_removals_add(&removals, e.stream_id);
+            cmd_trace_removals_add(&removals, e.stream_id, e.version, e.epoch_us);
             if (r->printed == r->limit)
                 *(r->flags & ESDB_REVERSE ? &removals.range.from_position : &removals.range.to_position) = e.position;
         }
     }
     esdb_cursor_close(cursor);
-    cmd_trace_removals_end(&removals, r->db);
+    cmd_trace_removals_end(&removals);
     return status;
 }
 

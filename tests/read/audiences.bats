@@ -146,6 +146,31 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     assert_equal "$(esdb-read --all --with-archive --where correlation_id=old --count)" 3
 }
 
+@test "a correlation is only in doubt near the removed events of its streams" {
+    requests
+    while read -r stream id minutes; do
+        printf '{"stream_id":"%s","metadata":{"correlation_id":"%s","actor_id":"%s"},"epoch_us":%s}\n' \
+            "$stream" "$id" "$id" $((1710000000000000 + minutes * 60000000))
+    done <<'END' | esdb-append -q -t Step --preserve
+order slow   0
+log   near   0
+log   other  1
+log   near   2
+log   long   300
+log   long   900
+log   recent 901
+order slow   902
+END
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive log order
+    for view in correlated tree; do
+        heard_by person 'omits archives' esdb-trace $view recent
+        for id in near long slow; do
+            heard_by strict '[removed-events]' esdb-trace $view $id
+        done
+    done
+    heard_by strict '[removed-events]' esdb-trace actor recent
+}
+
 @test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
