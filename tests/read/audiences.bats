@@ -171,6 +171,23 @@ END
     heard_by strict '[removed-events]' esdb-trace actor recent
 }
 
+@test "a strict read with archives in Python fails if its range reaches events that they lack" {
+    requests
+    esdb-append -q -t info --no-data web
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    esdb-archive delete -q --before now web
+    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive web
+    run -1 "$REPO/tests/python/bin/python3" -uc "
+from libesdb import *
+query = Query('web', since='2024-03-01')
+def count(store, query, **options): return len(list(store.read(query, archive=True, **options)))
+with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
+    print(count(plain, query), count(s, 'web'), count(s, query, reverse=True, limit=2), count(s, query, limit=0))
+    count(s, query)"
+    assert_line -n 0 '2 2 2 0'
+    assert_output --regexp 'deleted with their archives.*\[removed-events\].*Incomplete'
+}
+
 @test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank

@@ -44,7 +44,7 @@ from ._query import (
     set_subscribed_query,
 )
 from ._read_models import BookmarkedSubscription
-from ._readers import ArchiveReader, Reader, Source, Subscription
+from ._readers import ArchiveReader, Reader, Source, Subscription, open_archives
 from ._values import (
     Aggregate,
     Event,
@@ -127,6 +127,19 @@ def _warn_of_removals(handle: Handle, q: Any) -> bool:
     if missing := ask(c.range_lacks, handle.db, q, c.LACK_UNREAD):
         warn("removed-events", missing)
     return bool(missing)
+
+
+def _find_removed(handle: Handle, q: Any, archive: bool | str | os.PathLike[str]) -> str | None:
+    """Describes the removed events of the range that a read with this `archive` does not get."""
+    missing = ask(c.range_lacks, handle.db, q, c.LACK_REMOVED)
+    if not missing or not archive:
+        return missing
+    archives = c_void_p()
+    try:
+        open_archives(handle.db, _location(archive), archives)
+        return ask(c.archive_range_lacks, archives, q)
+    finally:
+        c.archive_close(archives)
 
 
 def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
@@ -410,9 +423,12 @@ class Store:
             q.flags |= c.REVERSE
         if limit is not None:
             q.limit = min(q.limit, c.number(limit))
+        is_range = has_range(query) or from_version > 0
         if not archive:
-            return self._reader(handle, q, after, has_range(query) or from_version > 0, follows=False, timeout=timeout)
+            return self._reader(handle, q, after, is_range, follows=False, timeout=timeout)
         leave_out_later_archives(query, q)
+        if is_range and self._audiences.is_strict:
+            self._warn_of_range(handle, q, archive)
         return self._track(ArchiveReader(handle, self._audiences.make(), q, _location(archive), timeout))
 
     @_in_turn
@@ -640,20 +656,25 @@ class Store:
                 call(c.confirm, handle.db, self._pool.timeout_ms)
         return self._pool.borrow()
 
-    def _warn_of_range(self, handle: Handle, q: Any) -> None:
+    def _warn_of_range(self, handle: Handle, q: Any, archive: bool | str | os.PathLike[str] = False) -> None:
         """Whoever writes a range expects all of it, or as much as fills the limit."""
-        if q.as_of != c.UINT64_MAX or not (missing := ask(c.range_lacks, handle.db, q, c.LACK_REMOVED)):
+        if q.as_of != c.UINT64_MAX or not (missing := _find_removed(handle, q, archive)):
             return  # a reader of the past has a stricter check
         if q.limit != c.UINT64_MAX:
             covered = c.Query.from_buffer_copy(q)
-            with Reader(self._pool.borrow(), Audience(logs=False), covered, None, False, None) as reader:
+            reader: Reader
+            if archive:
+                reader = ArchiveReader(self._pool.borrow(), Audience(logs=False), covered, _location(archive), None)
+            else:
+                reader = Reader(self._pool.borrow(), Audience(logs=False), covered, None, False, None)
+            with reader:
                 last = next(itertools.islice(reader, min(q.limit - 1, sys.maxsize), None), None)
             if last is not None:
                 setattr(covered, "from_position" if q.flags & c.REVERSE else "to_position", last.position)
-                missing = ask(c.range_lacks, handle.db, covered, c.LACK_REMOVED)
+                missing = _find_removed(handle, covered, archive)
         if missing:
-            advice = 'read(archive=True) includes any that were archived; no_warn="removed-events" silences this warning'
-            warn("removed-events", f"{missing} ({advice})")
+            advice = "" if archive else "read(archive=True) includes any that were archived; "
+            warn("removed-events", f'{missing} ({advice}no_warn="removed-events" silences this warning)')
 
     def _reader(
         self, handle: Handle, query: Any, after: str | None, is_range: bool, follows: bool, timeout: float | None
