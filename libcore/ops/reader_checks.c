@@ -170,6 +170,20 @@ static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archi
     return rc == ESDB_EINCOMPLETE && esdb_archive_is_whole(archive, q, NULL) == 1 ? 0 : rc;
 }
 
+/* Of several removals, the warning names one that was archived, because the reader can still get those events. */
+static void prefer_archived(esdb *db, const struct esdb_query *q, struct es_range_check *check,
+                            struct esdb_error *why) {
+    struct es_range_check archived = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
+    struct esdb_error other = {0};
+
+    if (check->reason != ESDB_LACK_REMOVED || check->reads_archives || check->found != ES_NOT_ARCHIVED)
+        return;
+    if (es_range_check(db, q, &archived, &other) == ESDB_EINCOMPLETE) {
+        *check = archived;
+        *why = other;
+    }
+}
+
 static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, enum esdb_lack reason) {
     const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
     struct es_range_check check = {.reason = reason, .reads_archives = purpose.archive != NULL};
@@ -182,10 +196,12 @@ static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_pu
         why = (struct esdb_error){0};
         rc = purpose.only_counts ? 0 : check_range(db, &covered, purpose.archive, &check, &why);
     }
-    if (rc == ESDB_EINCOMPLETE)
+    if (rc == ESDB_EINCOMPLETE) {
+        prefer_archived(db, &covered, &check, &why);
         warn_with_advice(db, q, purpose, &check, w, why.text);
-    else if (rc != 0)
+    } else if (rc != 0) {
         es_warn(w, "cannot tell whether events were removed: %s", why.text);
+    }
     return rc != 0;
 }
 
@@ -225,9 +241,9 @@ void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_pos
 }
 
 void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
 
-    if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE && check.found != ES_NOT_ARCHIVED)
+    if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE)
         es_hint("older events were archived; %s%s includes them", ES_ADVICE("--with-archive"),
                 check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
 }

@@ -46,7 +46,7 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     struct es_stream_tombstones now;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
-    if (r->archived && s->check->reads_archives)
+    if (r->archived ? s->check->reads_archives : s->check->only_archived)
         return 0;
     int rc = es_tombstones_of(s->db, r->stream, s->range.as_of + 1, &now, err);
     if (rc < 0 || now.closed || r->last_version < now.deleted_before) /* they would not count anyway */
@@ -161,7 +161,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
         return rc;
     if (!check->only_truncations)
         rc = es_removals_each(db, &s.streams, &s.range, 0, s.range.as_of, check_removal, &s, err);
-    if (rc == 0 && !check->is_archive_deleted)
+    if (rc == 0 && !check->is_archive_deleted && !check->only_archived)
         rc = es_range_each_tombstone(db, &s.range, FMT_TOMBSTONE_TRUNCATED, check_truncation, &s, err);
     es_stream_filter_release(&s.streams);
     return rc;

@@ -17,6 +17,7 @@ struct es_range_check {
     /* The rest is for ESDB_LACK_REMOVED. */
     bool reads_archives;   /* so archived events do not count: the read fails if it does not find them */
     bool is_for_append;    /* a writer has the index of names, which can spare it the removals of other streams */
+    bool only_archived;    /* to learn whether reading archives would add events */
     bool only_truncations; /* a cursor that continues at a bookmark has reported the rest */
     enum { ES_NOT_ARCHIVED, ES_ARCHIVED_IN_STORE, ES_ARCHIVED_ELSEWHERE } found; /* a result: where the events are */
 

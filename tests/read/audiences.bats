@@ -188,6 +188,16 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     assert_output --regexp 'deleted with their archives.*\[removed-events\].*Incomplete'
 }
 
+@test "archives are mentioned although another stream has expired without them" {
+    requests
+    esdb-append -q -t info --no-data other-1
+    esdb-scavenge -q --no-require-snapshot --before-version 1 other-1
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    heard_by person 'older events were archived' esdb-read --all
+    heard_by strict '--with-archive includes' esdb-read --all --since 2024-03-01
+    heard_by strict 'other-1: retention' esdb-read --all --since 2024-03-01 --with-archive
+}
+
 @test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
