@@ -339,12 +339,21 @@ enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_eve
     return needs_time ? judge_ahead_by_select(f, e) : verdict;
 }
 
+/* Retention may have taken the line with the time. A line is logged before it is appended, so one that was appended before the
+ * range is not missing from it. */
+static enum es_verdict judge_by_inherited_time(const struct es_filter *f, const struct esdb_event *e) {
+    const enum es_verdict verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
+    if (verdict == ES_VERDICT_UNTIMED && es_log_time_is_before_bounds(f->log_time, e->epoch_us))
+        return ES_VERDICT_NO;
+    return verdict;
+}
+
 /* Decides a verdict that has a condition. */
 static enum es_verdict settle(const struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e,
                               struct es_mixed_types *noted) {
     enum es_verdict verdict = ahead;
     if (ahead == ES_VERDICT_IF_TIME || ahead == ES_VERDICT_IF_TIME_AND_SELECT)
-        verdict = judge_by_time(f, e, f->heir->inherit(f->heir, e));
+        verdict = judge_by_inherited_time(f, e);
     if (ahead == ES_VERDICT_IF_SELECT || (ahead == ES_VERDICT_IF_TIME_AND_SELECT && verdict == ES_VERDICT_YES))
         return judge_by_select(f, e, noted);
     return verdict;

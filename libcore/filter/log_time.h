@@ -65,6 +65,7 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 /* Returns whether the time of this event, or of one that was read before, is a date without a time of day. */
 bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e);
 
+bool es_log_time_is_before_bounds(const struct es_log_time *t, uint64_t epoch_us);
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us);
 
 #endif

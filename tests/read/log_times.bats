@@ -472,3 +472,14 @@ dates_in_messages() {
         assert_output "$(tail -n 2 whole)"
     done
 }
+
+@test "a line that retention has cut off from its time is not missing from a range that begins after its append" {
+    new_store expiring
+    printf '{"epoch_us":1709380800000000,"data":"%s"}\n' '2024-03-01 10:00:00 a' ' at b' | esdb-append -q --preserve -t Line cut
+    echo '2024-03-09 10:00:00 c' | esdb-append -q --lines -t Line cut
+    esdb-scavenge -q --no-require-snapshot --before-version 1 cut
+    run -0 esdb-read cut --strict --log-time .data --since 2024-03-08 --count
+    assert_output 1
+    run -0 esdb-read cut --log-time .data --since 2024-03-01 --count
+    assert_output --partial '[missing-time]'
+}
