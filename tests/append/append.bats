@@ -515,7 +515,7 @@ import() {
     run diff <(esdb-read lines --output data) in
     assert_output ''
     esdb-read cloudevents --output data >numbers
-    assert_prints_nothing awk '$1 != NR' numbers
+    assert_empty_stdout awk '$1 != NR' numbers
     esdb-verify
 }
 

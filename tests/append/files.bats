@@ -24,7 +24,7 @@ has() {
 
 # imports LINE...: a run is silent, and then the stream consists of them.
 imports() {
-    assert_prints_nothing import
+    assert_empty_stdout import
     has "$@"
 }
 
@@ -150,13 +150,13 @@ imports() {
 @test "each table has its own header, and an unfinished row waits" {
     local command=(esdb-append -q --csv -t Row --resume t --files 't.csv*' app)
     { echo n,text; seq -f '%g,x' 20000; printf '1,"two\n'; } >t.csv
-    assert_prints_nothing "${command[@]}"
+    assert_empty_stdout "${command[@]}"
     echo 'lines"' >>t.csv
     mv t.csv t.csv.1
     printf 'm,k\n2,3\n' | iconv -t utf-16 >t.csv
-    assert_prints_nothing "${command[@]}"
+    assert_empty_stdout "${command[@]}"
     printf '4,5\n' | iconv -t utf-16le >>t.csv
-    assert_prints_nothing "${command[@]}"
+    assert_empty_stdout "${command[@]}"
     run -0 esdb-read app --output data
     assert_equal "${lines[*]:20000}" '{"n":1,"text":"two\nlines"} {"m":2,"k":3} {"m":4,"k":5}'
 }
@@ -170,7 +170,7 @@ imports() {
     assert_output --regexp '4.json: line 2, byte .*--on-error=skip'
     run -8 "${command[@]}" --on-error=skip
     echo '{"t":"2020-01-05T00:00:00Z","n":5}' >>4.json
-    assert_prints_nothing "${command[@]}" --atomic
+    assert_empty_stdout "${command[@]}" --atomic
     has '{"n":'{1..5}'}'
 }
 
@@ -191,7 +191,7 @@ imports() {
     imports {100..1}
     local count
     count=$(esdb-read --all --system --count)
-    assert_prints_nothing env ASAN_OPTIONS=detect_leaks=0 strace -f -o calls -e trace=openat,pwrite64,fdatasync \
+    assert_empty_stdout env ASAN_OPTIONS=detect_leaks=0 strace -f -o calls -e trace=openat,pwrite64,fdatasync \
         esdb-append -q --lines -t Line --resume app --files 'app.log*' app
     run -1 grep -E 'app\.log|pwrite|fdatasync' calls
     assert_equal "$(esdb-read --all --system --count)" "$count"
@@ -272,7 +272,7 @@ imports() {
 
 # bats test_tags=quick
 @test "-q is silent about empty input, and options that do not go with --files are refused" {
-    assert_prints_nothing esdb-append -q --lines -t Line app < <(:)
+    assert_empty_stdout esdb-append -q --lines -t Line app < <(:)
     run -2 esdb-append --files x
     assert_output --partial 'requires --resume'
     run -2 esdb-append --follow

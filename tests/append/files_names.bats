@@ -161,10 +161,10 @@ tree() {
     assert_equal "$(jq -s 'map(.count) | add' receipts)" 5
     assert_equal "$(jq -s 'last.last_position' receipts)" "$(esdb-read app -r -n 1 --jq .position)"
     mv a.log a.log.1
-    assert_prints_nothing esdb-append --lines -t Line --resume app --files '*.log*' app
+    assert_empty_stdout esdb-append --lines -t Line --resume app --files '*.log*' app
 }
 
-# shellcheck disable=SC2120 # assert_prints_nothing passes them
+# shellcheck disable=SC2120 # assert_empty_stdout passes them
 import_by_name() {
     esdb-append -q --lines -t Line --resume app --files 'logs/**' --map 'stream_id={file.folder}/{file.name}' "$@"
 }

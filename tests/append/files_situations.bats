@@ -196,7 +196,7 @@ with open("worker-1.log", "a", buffering=1) as log:
     { echo '{"n":1}'; head -c 200000 /dev/zero; echo '{"n":2}'; } >app.log
     assert_silent import app.log
     has '{"n":1}' '{"n":2}'
-    assert_prints_nothing esdb-append -q -t T --map 'data=.n' --resume json --files app.log json
+    assert_empty_stdout esdb-append -q -t T --map 'data=.n' --resume json --files app.log json
     assert_equal "$(esdb-read json --output data | xargs)" '1 2'
 }
 

@@ -25,7 +25,7 @@ stored_times() {
     assert_equal "$(jq -c '[.count, .lines]' <<<"$output")" '[2,5]'
     run_split esdb-append --skip-known s < <(numbered <<<'2 4')
     assert_message 0 'esdb-append: skipped 2 known events'
-    assert_prints_nothing esdb-append -q --skip-known s < <(numbered <<<'1 2')
+    assert_empty_stdout esdb-append -q --skip-known s < <(numbered <<<'1 2')
     assert_equal "$(esdb-read s --output data | xargs)" '1 3 2 4'
     numbered <<<1 | esdb-append -q --skip-known t
     assert_equal "$(esdb-read t --count)" 1
@@ -77,7 +77,7 @@ stored_times() {
     esdb-tail s --name alerts --once --exec -- true
     run_split esdb-append -q --preserve s < <(numbered <<<2)
     assert_regex "$stderr" 'keep the order with --raise-times'
-    assert_prints_nothing esdb-append -q --preserve --raise-times s < <(numbered <<<2)
+    assert_empty_stdout esdb-append -q --preserve --raise-times s < <(numbered <<<2)
     assert_equal "$(esdb-read s -r -n 1 --jq .metadata.original_epoch_us)" 2
 }
 
@@ -85,7 +85,7 @@ stored_times() {
 @test "--sort warns if it changes the order of versions, and only then" {
     event='{"stream_id":"%s","event_type":"A","version":%d,"epoch_us":%d}\n'
     # shellcheck disable=SC2059
-    assert_prints_nothing esdb-append -q --sort < <(printf "$event" a 1 9 a 0 8 b 0 1)
+    assert_empty_stdout esdb-append -q --sort < <(printf "$event" a 1 9 a 0 8 b 0 1)
     # shellcheck disable=SC2059
     run_split esdb-append -q --sort < <(printf "$event" c 2 5 c 0 3 c 1 6)
     assert_message 0 'esdb-append: warning: line 3: --sort changes the order of the events within c, and perhaps within other streams [input-format]'

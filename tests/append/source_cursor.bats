@@ -32,13 +32,13 @@ killed_at_sync() {
 
 # bats test_tags=quick
 @test "the cursor is that of the last event, and an idle run prints and writes nothing" {
-    assert_prints_nothing saved
+    assert_empty_stdout saved
     rows 1 5 | import --after '' --batch 2
     assert_equal "$(saved)" 5
     rows 6 7 | import --after 5
     assert_equal "$(esdb-read rows --output data | xargs)" '1 2 3 4 5 6 7'
     before=$(esdb-read --all --system --count)
-    assert_prints_nothing import --after 7 </dev/null
+    assert_empty_stdout import --after 7 </dev/null
     assert_equal "$(esdb-read --all --system --count)" "$before"
 }
 

@@ -43,7 +43,7 @@ refuses() {
 }
 
 @test "a --source that was used for another stream has status 9, and a plain repeat has not" {
-    for _ in 1 2; do assert_prints_nothing esdb-append -q --strict --source m:1 -t A --no-data s; done
+    for _ in 1 2; do assert_empty_stdout esdb-append -q --strict --source m:1 -t A --no-data s; done
     run -9 esdb-append --strict --source m:1 -t A --no-data other
     assert_output --partial '[idempotency]'
     assert_equal "$(stored)" 1
@@ -55,7 +55,7 @@ refuses() {
     run -9 "${import[@]}"
     run -9 unless_it_hangs "${import[@]}" --follow
     assert_equal "$(stored)" 1
-    assert_prints_nothing "${import[@]}" --no-warn input-format
+    assert_empty_stdout "${import[@]}" --no-warn input-format
     assert_equal "$(stored)" 3
 }
 

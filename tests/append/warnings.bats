@@ -26,7 +26,7 @@ assert_advised() {
         assert_message 0 "esdb-append: $NO_ID"
         printf '{"events":[%s]}\n' '' "$A" "$A" | "${append[@]}" --commands >replies 2>messages
         assert_equal "$(<messages)" "esdb-append: line 2: $NO_ID"
-        assert_prints_nothing "${append[@]}" -q -t A --no-data --event-id one
+        assert_empty_stdout "${append[@]}" -q -t A --no-data --event-id one
     done
     assert_equal "$(esdb-read s --count)" 15
 }
@@ -41,7 +41,7 @@ assert_advised() {
 
 @test "--source warns once if it cannot record the cause" {
     export ESDB_POSITION=4 ESDB_EVENT_ID=a
-    assert_prints_nothing esdb-append -q --source mail:4 s <<<"$A"
+    assert_empty_stdout esdb-append -q --source mail:4 s <<<"$A"
     run_split esdb-append -q --source bill:4 -t A s <<<'{"metadata":[1]} {"metadata":2}'
     assert_message 0 "esdb-append: warning: an event's metadata is not an object, so --source cannot record its cause [ignored-option]"
 }

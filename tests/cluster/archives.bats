@@ -356,5 +356,5 @@ only_on_stopped_c() {
     esdb-archive -S b delete -q --archive cold-b --before 2200-01-01 s
     run -0 esdb-read -S b s --with-archive=cold-b --count
     assert_output 1
-    assert_prints_nothing find shared cold-b cold-c -type f
+    assert_empty_stdout find shared cold-b cold-c -type f
 }

@@ -11,7 +11,7 @@ teardown() {
 }
 
 import_on() {
-    assert_prints_nothing esdb-append -S "$1" -q --lines -t Line --resume web --files 'web.log*' web
+    assert_empty_stdout esdb-append -S "$1" -q --lines -t Line --resume web --files 'web.log*' web
 }
 
 @test "an import of files continues on any node, and an idle run writes nothing" {

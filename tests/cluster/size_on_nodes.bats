@@ -13,8 +13,8 @@ teardown() {
     awk 'BEGIN { for (i = 0; i < 1000; i++) printf "{\"stream_id\":\"logs-%d\",\"data\":\"%0900d\"}\n", i % 200, i }' >lines
     for _ in $(seq 15); do
         esdb-append -S a -q -t Line <lines
-        assert_prints_nothing esdb-scavenge -S a -q
-        assert_prints_nothing esdb-scavenge -S b -q
+        assert_empty_stdout esdb-scavenge -S a -q
+        assert_empty_stdout esdb-scavenge -S b -q
         assert [ "$(esdb-read -S a --count 'logs-*')" -gt 400 ]
     done
     # shellcheck disable=SC2016 # system streams

@@ -155,6 +155,6 @@ has_then() { diff <(esdb-read app --versions 3.. --output data) <(printf '%s\n' 
     aged '1 hour' in/a one
     old_import 'in/*'
     echo two >>in/a
-    assert_prints_nothing import "$PWD/in/*" --finished
+    assert_empty_stdout import "$PWD/in/*" --finished
     has one two
 }

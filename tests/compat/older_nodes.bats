@@ -35,7 +35,7 @@ older_ones() {
     assert_output --partial 'could be merged into others, but only while every node'
     assert_line 'esdb-scavenge: b runs an older version of esdb-raftd'
     refute_output --partial 'run esdb-scavenge --upgrade'
-    assert_prints_nothing esdb-scavenge -q -S a
+    assert_empty_stdout esdb-scavenge -q -S a
 }
 
 @test "a node of 0.4 is named on every host, until it is restarted" {

@@ -226,7 +226,7 @@ esdb-init: to create that one, remove ./orders and run: esdb-init -S orders"
     esdb-init --if-missing before
     esdb-init --max-age 0 --max-count 0 without
     esdb-init --store-id 0198c0de-0000-7000-8000-000000000001 node
-    for s in before without node; do assert_prints_nothing esdb-stream -S $s set; done
+    for s in before without node; do assert_empty_stdout esdb-stream -S $s set; done
     events 5 s | esdb-append -q -S shop
     esdb-scavenge -S shop --dry-run
     esdb-scavenge -S shop --plan

@@ -25,9 +25,9 @@ put_back() {
 }
 
 back_up() {
-    assert_prints_nothing esdb-backup -q --tar b.tar
-    assert_prints_nothing esdb-backup -q --tar b.zst --compress
-    assert_prints_nothing esdb-backup -q --tar b.lz4 --compress
+    assert_empty_stdout esdb-backup -q --tar b.tar
+    assert_empty_stdout esdb-backup -q --tar b.zst --compress
+    assert_empty_stdout esdb-backup -q --tar b.lz4 --compress
 }
 
 # Makes a backup that the store does not list, as for a user who may only read it.
@@ -58,7 +58,7 @@ assert_refused() {
     assert_refused 'is a backup of another history'
     scavenge
     assert_refused 'is a backup of another history'
-    assert_prints_nothing esdb-backup -q --tar another.tar
+    assert_empty_stdout esdb-backup -q --tar another.tar
 }
 
 @test "a tar file that the store never listed is compared by its events" {

@@ -253,7 +253,7 @@ orders_of() {
         esdb-doctor -q --backup bk --backup target
     done
     assert_equal "$(paste -sd' ' got)" '1 2 4 6'
-    assert_prints_nothing cat said
+    assert_empty_stdout cat said
     assert_equal "$(esdb-backup list --json target | jq -r .history | sort -u | wc -l)" 1
 }
 
@@ -300,7 +300,7 @@ orders_of() {
     run -6 esdb-backup -q --tar disk/bk.tar
     orders 2
     run -6 esdb-scavenge -q --archive=disk/archives --keep 1 --no-require-snapshot orders
-    assert_prints_nothing ls -A disk
+    assert_empty_stdout ls -A disk
 
     # Nor into backups that were written there by mistake.
     cp shop/tables/places remembered

@@ -34,7 +34,7 @@ refuses_all() {
         run -6 $command "$1/new"
         assert_output --partial "$2"
     done
-    assert_prints_nothing ls -A "$1"
+    assert_empty_stdout ls -A "$1"
     assert_equal "$(esdb-read a --count)" 9
 }
 
@@ -44,7 +44,7 @@ refuses_all() {
     for day in monday tuesday; do
         mount_at disk -t tmpfs none
         mount_at top/volume --bind disk
-        assert_prints_nothing esdb-backup -q "top/volume/$day"
+        assert_empty_stdout esdb-backup -q "top/volume/$day"
         umount top/volume disk
     done
     mount_at top/volume --bind disk
@@ -59,7 +59,7 @@ refuses_all() {
     mount_at disk -t tmpfs none
     esdb-backup -q disk/monday
     mv store disk/store
-    assert_prints_nothing esdb-backup -q -S disk/store disk/tuesday
+    assert_empty_stdout esdb-backup -q -S disk/store disk/tuesday
 }
 
 @test "a unit's private temporary directory takes only copies of a store that is in it too" {
@@ -83,7 +83,7 @@ refuses_all() {
     mount_at tmp --bind memory/var-tmp
     refuses_all tmp 'private temporary directory'
     unset ESDB_NO_WARN
-    assert_prints_nothing archive_to beside 5
+    assert_empty_stdout archive_to beside 5
     run -0 archive_to memory/cold
     assert_output --regexp 'memory/cold: .*lost at the next reboot'
 }
@@ -150,7 +150,7 @@ refuses_all() {
     done
     mount -o remount,rw top
     cp -a copy top/disk/archives
-    assert_prints_nothing esdb-doctor -q --archive=top/disk/archives
+    assert_empty_stdout esdb-doctor -q --archive=top/disk/archives
 }
 
 # ---- full disks ----
@@ -229,7 +229,7 @@ frees_full_disk() {
     seq -f %0200g 20000 >lines
     run ! esdb-append -q --lines -t Line --batch 20 log <lines
     count=$(esdb-read log --count)
-    assert_prints_nothing esdb-scavenge -q
+    assert_empty_stdout esdb-scavenge -q
     assert_equal "$(esdb-read log --with-archive --count)" "$count"
     head -n 1000 lines | esdb-append -q --lines -t Line log
 }
@@ -240,7 +240,7 @@ frees_full_disk() {
     mkdir disk/old
     esdb-stream set --max-count 2 --archive=disk/old a
     esdb-scavenge -q
-    assert_prints_nothing esdb-doctor -q
+    assert_empty_stdout esdb-doctor -q
     run ! dd if=/dev/zero of=disk/ballast bs=4K
     run -9 esdb-doctor -q
     assert_line --index 0 --regexp 'space .*disk/old'

@@ -90,7 +90,7 @@ archive() {
     rm -f "$FIRST" "${FIRST%log}idx" "${segments[1]}"
     repairs
     assert_output --partial "${segments[3]}: repaired with 1 frame from the backup"
-    assert_prints_nothing esdb-tail --all --until-end --cursor-file cursor
+    assert_empty_stdout esdb-tail --all --until-end --cursor-file cursor
     grep -q '^features_required: 0x0$' shop/store.yaml # older versions can still open it
     repairs
     assert_output --partial 'nothing was taken from the backup'
@@ -370,7 +370,7 @@ archive() {
     rm -rf "$FIRST" "$(newest)" shop/archive shop/store.yaml
     chown -R 65534:65534 shop
     repairs
-    assert_prints_nothing find shop ! -uid 65534
+    assert_empty_stdout find shop ! -uid 65534
 }
 
 @test "on a full disk the damaged segment keeps its index, and the repair works once there is space" {

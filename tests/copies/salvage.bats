@@ -121,7 +121,7 @@ is_sound() {
         run_split esdb-read -S "d$round" --all
         assert_regex "$status" '^[025]$'
         jq -c 'del(.position)' <<<"$output" | sort >readable
-        assert_prints_nothing comm -23 readable saved
+        assert_empty_stdout comm -23 readable saved
         esdb-verify "r$round"
     done
 }

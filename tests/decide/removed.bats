@@ -20,11 +20,6 @@ warns() {
     esdb-append -q --seen seen </dev/null
 }
 
-is_silent() {
-    run_split esdb-read "$@"
-    assert_equal "$status $stderr" '0 '
-}
-
 @test "a read with --seen warns of events that retention has removed, and one without it does not" {
     expire
     local answer
@@ -32,22 +27,22 @@ is_silent() {
         # shellcheck disable=SC2086
         warns "$REMOVED" --all -t Enrolled --tag x $answer
     done
-    is_silent --all --count
-    is_silent --all --sum .data.n
-    is_silent --all
+    assert_empty_stderr esdb-read --all --count
+    assert_empty_stderr esdb-read --all --sum .data.n
+    assert_empty_stderr esdb-read --all
 }
 
 @test "--seen is silent if the removed events cannot change the answer" {
     expire --archive
-    is_silent --seen seen other --count
-    is_silent --seen seen --all --from 2
-    is_silent --seen seen --all -r -n 2
-    is_silent --seen seen --all --any
-    is_silent --seen seen --all --count -n 2
-    is_silent --seen seen --all --count --with-archive
+    assert_empty_stderr esdb-read --seen seen other --count
+    assert_empty_stderr esdb-read --seen seen --all --from 2
+    assert_empty_stderr esdb-read --seen seen --all -r -n 2
+    assert_empty_stderr esdb-read --seen seen --all --any
+    assert_empty_stderr esdb-read --seen seen --all --count -n 2
+    assert_empty_stderr esdb-read --seen seen --all --count --with-archive
     assert_output 4
     esdb-stream delete course-a
-    is_silent --seen seen --all --count
+    assert_empty_stderr esdb-read --seen seen --all --count
 }
 
 @test "--seen warns of a truncation" {
@@ -88,19 +83,19 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     local store answer
     for store in "$ESDB_STORE" "$URL"; do
         for answer in --count --sum=.data.n --count-by=type; do
-            is_silent -S "$store" course-a $answer
+            assert_empty_stderr esdb-read -S "$store" course-a $answer
             run -0 at_terminal "esdb-read -S $store course-a $answer"
             assert_output --regexp "$REMOVED.*--with-archive.*--since.*\[removed-events\]"
             run -0 at_terminal "esdb-read -S $store course-a $answer | cat"
             refute_output --partial retention
             run -9 esdb-read -S "$store" course-a $answer --strict
-            is_silent -S "$store" course-a $answer --strict --no-warn removed-events
+            assert_empty_stderr esdb-read -S "$store" course-a $answer --strict --no-warn removed-events
         done
     done
-    is_silent course-a --count --strict --with-archive
-    is_silent course-a --count --strict --since "$(esdb-read course-a --jq .epoch_us)"
-    is_silent course-a --sum .data.n --strict -r -n 1
-    is_silent course-a --any --strict
+    assert_empty_stderr esdb-read course-a --count --strict --with-archive
+    assert_empty_stderr esdb-read course-a --count --strict --since "$(esdb-read course-a --jq .epoch_us)"
+    assert_empty_stderr esdb-read course-a --sum .data.n --strict -r -n 1
+    assert_empty_stderr esdb-read course-a --any --strict
     run -9 esdb-read course-a -t Other --any --strict
     run -0 at_terminal 'esdb-read course-a -t Other --count'
     assert_equal "$(grep -c retention <<<"$output")" 1

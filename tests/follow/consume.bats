@@ -77,7 +77,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     touch mended
     run -0 consume work once
     assert_output 2
-    assert_prints_nothing esdb-sub parked list work
+    assert_empty_stdout esdb-sub parked list work
 }
 
 @test "an event at which the program stops is the first one the next time" {

@@ -64,7 +64,7 @@ follow_during() {
     refute_output --partial secret-a.1
     run -0 esdb-read --system '$parked:m' '$snapshot:a' '$fold:p' '$parked:alert'
     refute_output --partial secret-a.1
-    assert_prints_nothing esdb-sub parked list alert
+    assert_empty_stdout esdb-sub parked list alert
 }
 
 @test "copies of copies go with the event, and no others" {
@@ -116,7 +116,7 @@ hold_during() {
 }
 
 @test "--park stream: erasing another event does not" {
-    assert_prints_nothing hold_during 'esdb-scavenge -q --erase first.1'
+    assert_empty_stdout hold_during 'esdb-scavenge -q --erase first.1'
 }
 
 @test "waiting events that retention removes together get one warning" {

@@ -38,9 +38,9 @@ formats() {
     run -0 subscriber retried --jq '.data.n | select(. % 2 == 1)' --exec --batch 9 --backoff 1ms -- \
         sh -c 'xargs echo "$ESDB_COUNT:"; [ "$ESDB_ATTEMPT" = 2 ]'
     assert_output $'2: 1 3\n2: 1 3'
-    assert_prints_nothing subscriber retried
-    assert_prints_nothing subscriber none --jq empty --exec --batch 2 --workers 2 -- echo ran
-    assert_prints_nothing subscriber none
+    assert_empty_stdout subscriber retried
+    assert_empty_stdout subscriber none --jq empty --exec --batch 2 --workers 2 -- echo ran
+    assert_empty_stdout subscriber none
 }
 
 # parks WHAT FIRST LATER: the numbers that the command gets with the failing program, and after it was corrected.

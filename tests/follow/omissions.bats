@@ -93,7 +93,7 @@ handle() {
     assert_output "$warning"
     run -0 "${scavenge[@]}" --keep 1 --ignore-subscriptions
     assert_output "$warning"
-    assert_prints_nothing esdb-sub parked list m
+    assert_empty_stdout esdb-sub parked list m
 }
 
 @test "deleting the stream of a link warns if that drops parked copies" {
@@ -123,7 +123,7 @@ handle() {
     refute_output --partial warning
     run -0 esdb-tail --name n --once
     assert_output --partial "$warning"
-    assert_prints_nothing esdb-tail --name n --once
+    assert_empty_stdout esdb-tail --name n --once
     run esdb-tail --name plain s --once --retries 0 --exec -- false
     refute_output --partial 'left out'
 }

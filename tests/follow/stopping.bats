@@ -142,7 +142,7 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_output 1
     run -2 esdb-tail --name n a --group --once
     assert_output --partial 'esdb-sub remove'
-    assert_prints_nothing esdb-sub remove n
+    assert_empty_stdout esdb-sub remove n
     handle n a
     run -0 esdb-sub remove n
     assert_output 'esdb-sub: warning: n: dropped 1 parked event with the subscription, at position 1 [parked-events]'
@@ -356,7 +356,7 @@ is_stopped() {
         takes x 600 "$(seq -f a%g $begin $((begin + 599)) | xargs)"
         held=$(jq .position body | paste -sd ,)
         takes y 9 ''
-        assert_prints_nothing esdb-sub parked list n --json
+        assert_empty_stdout esdb-sub parked list n --json
         expect 204 POST "/subscriptions/n/ack?client=x&position=$held"
     done
     is_stopped y

@@ -91,7 +91,7 @@ link_stops() {
         run -9 unless_it_hangs esdb-link run --strict $form
         assert_output --partial "[$1]"
     done
-    assert_prints_nothing esdb-link info --skipped l
+    assert_empty_stdout esdb-link info --skipped l
     run "-$2" esdb-link run --strict --once --no-warn "$1"
     assert_equal "$(esdb-read --link l --count)" "$3"
 }

@@ -77,7 +77,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     assert_equal "$(checkpoint a)" 2
     assert_equal "$(esdb-tail --name a --once | lines_of)" 8
     esdb-sub seek a end
-    assert_prints_nothing esdb-tail --name a --once
+    assert_empty_stdout esdb-tail --name a --once
     esdb-sub seek a '1h ago'
     assert_equal "$(esdb-tail --name a --once | lines_of)" 10
 }
@@ -134,7 +134,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     esdb-sub remove a
     run esdb-sub remove a
     assert_failure 4
-    assert_prints_nothing esdb-sub list
+    assert_empty_stdout esdb-sub list
     assert_equal "$(esdb-tail --name a 's' --type Odd --once | lines_of)" 1
 }
 

@@ -111,7 +111,7 @@ answered() {
     wait_for 30 lines_are out 5
     assert_equal "$(tail -n 1 out | jq .position)" 1
     printf '1\n' >&6
-    wait_for 30 assert_prints_nothing esdb-sub parked list a
+    wait_for 30 assert_empty_stdout esdb-sub parked list a
     run esdb-sub parked retry a 1
     assert_failure 4
     exec 6>&-
@@ -129,7 +129,7 @@ answered() {
     esdb-sub parked retry a --every
     run jq .data.n <(esdb-tail --name a --once)
     assert_output 1
-    assert_prints_nothing esdb-sub parked list a
+    assert_empty_stdout esdb-sub parked list a
 }
 
 @test "--pull: as many as are asked for" {
@@ -308,7 +308,7 @@ three_parked() {
 
 @test "parked retry --every: one run with --once gives all of them again, in every way" {
     local name
-    none_parked() { assert_prints_nothing esdb-sub parked list "$name"; }
+    none_parked() { assert_empty_stdout esdb-sub parked list "$name"; }
     for name in exec loop print pull ack group; do
         three_parked "$name"
         esdb-sub parked retry "$name" --every
@@ -342,7 +342,7 @@ three_parked() {
     esdb-stream undelete s
     esdb-sub parked retry a --every
     assert_equal "$(esdb-tail --name a --once | jq -c .position | paste -sd' ')" '2 3 4'
-    assert_prints_nothing esdb-sub parked list a
+    assert_empty_stdout esdb-sub parked list a
 }
 
 @test "--park stream: a stream that was deleted is parked still, and no retry is assumed" {
@@ -364,7 +364,7 @@ three_parked() {
         esdb-tail --name a --once --exec --park stream -- sh -c 'echo "$ESDB_POSITION" >>again' || true
     done
     assert_equal "$(cat again)" "$positions"
-    assert_prints_nothing esdb-sub parked list a
+    assert_empty_stdout esdb-sub parked list a
 }
 
 @test "--park stream: what is delivered again comes before later events of its stream" {

@@ -277,9 +277,9 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     assert_equal "$(esdb-tail --name a s --from start --once | lines_of)" 10
     assert_equal "$(esdb-tail --name b s --from pos:7 --once | lines_of)" 3
     assert_equal "$(esdb-tail --name c s --from "@$now" --once | lines_of)" 5
-    assert_prints_nothing esdb-tail --name d s --from end --once
+    assert_empty_stdout esdb-tail --name d s --from end --once
     assert_equal "$(esdb-tail --name e s --since "@$now" --once | lines_of)" 5
-    assert_prints_nothing esdb-tail --name a s --from start --once
+    assert_empty_stdout esdb-tail --name a s --from start --once
     assert_equal "$(esdb-tail --name a --from pos:8 --change --once | lines_of)" 2
 }
 
@@ -332,7 +332,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     wait_for 20 eval 'esdb-sub info c | jq_true .held >/dev/null'
     for i in 1 2 3 4 5; do events 1 s "$i" | esdb-append -q; done
     wait_for 20 has_lines 5
-    assert_prints_nothing esdb-read '$sub:c' -t '*checkpoint*'
+    assert_empty_stdout esdb-read '$sub:c' -t '*checkpoint*'
     stop
     follow --name d s --from end --ack-every 300ms
     wait_for 20 eval 'esdb-sub info d | jq_true .held >/dev/null'

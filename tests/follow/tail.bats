@@ -247,7 +247,7 @@ esdb-tail: try 'esdb-tail --help'"
 @test "--cursor-file: continues where the last run ended, and moves while it follows" {
     events 5 s | esdb-append -q
     assert_equal "$(esdb-tail s -n 2 --until-end --cursor-file c | jq .data.n | paste -sd' ')" '3 4'
-    assert_prints_nothing esdb-tail s --until-end --cursor-file c
+    assert_empty_stdout esdb-tail s --until-end --cursor-file c
     events 3 s 5 | esdb-append -q
     assert_equal "$(esdb-tail s -n 1 --until-end --cursor-file c | jq .data.n | paste -sd' ')" '5 6 7'
     follow s --cursor-file c
@@ -255,7 +255,7 @@ esdb-tail: try 'esdb-tail --help'"
     wait_for 30 grep -q ' 10$' c
     kill -9 "$tail"
     assert_equal "$(numbers)" '8 9'
-    assert_prints_nothing esdb-tail s --until-end --cursor-file c
+    assert_empty_stdout esdb-tail s --until-end --cursor-file c
     new_store other
     run esdb-tail s --cursor-file c
     assert_failure 2

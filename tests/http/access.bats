@@ -147,7 +147,7 @@ PYTHON
     wait "${CLIENTS[0]}" || true
     assert_equal "$(data_of events | tail -n 1 | jq .status)" 401
     refute grep Local events
-    assert_prints_nothing esdb-read s -t After
+    assert_empty_stdout esdb-read s -t After
 }
 
 @test "a follower ends when its token expires" {

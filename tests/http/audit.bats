@@ -259,7 +259,7 @@ steady() {
     grep -qx 'esdb_subscriptions_measured 1' body
     esdb-stat --prometheus >printed
     esdb-stat --memory --prometheus >>printed
-    assert_prints_nothing comm -23 <(steady <printed) <(steady <body)
+    assert_empty_stdout comm -23 <(steady <printed) <(steady <body)
     assert_equal "$(grep '^# TYPE' body | sort | uniq -d)" ''
     TOKEN=$(esdb-token issue --key admin.key --allow store/read=store --allow subscription/read=other)
     expect 200 GET /metrics

@@ -17,12 +17,6 @@ aged() {
     touch -d "$1 ago" "$2"
 }
 
-# assert_silent COMMAND...: it succeeds without any output. Unlike assert_prints_nothing, this notices a warning.
-assert_silent() {
-    run -0 "$@"
-    assert_output ''
-}
-
 need_birth_times() {
     [ "$(stat -c %W .)" -gt 0 ] || skip 'the file system does not say when a file was created'
 }

@@ -179,7 +179,7 @@ reasons() {
     esdb-link create l s --jq .
     esdb-link run --once
     esdb-link delete l
-    assert_prints_nothing esdb-link list
+    assert_empty_stdout esdb-link list
     assert_equal "$(copies l)" '0 1'
     run -4 esdb-link delete l
     run -3 esdb-link create l s --jq .

@@ -39,11 +39,11 @@ numbers() {
     add 4 5
     assert_equal "$(numbers esdb-read --link v)" '2 4 5'
     assert_equal "$(numbers esdb-read --link v --select '.data.n < 5')" '2 4'
-    assert_prints_nothing numbers esdb-read --link v --where k=other
+    assert_empty_stdout numbers esdb-read --link v --where k=other
     assert_equal "$(numbers esdb-tail --link v --until-end)" '2 4 5'
     assert_equal "$(numbers esdb-tail --link v --from start --until-end)" '2 4 5'
     assert_equal "$(numbers esdb-tail --link v --name a --once)" '2 4 5'
-    assert_prints_nothing numbers esdb-tail --link v --name a --once
+    assert_empty_stdout numbers esdb-tail --link v --name a --once
     esdb-sub create b --link v
     assert_equal "$(numbers esdb-tail --name b --once)" '2 4 5'
     assert_equal "$(esdb-fold --link v --sum .data.n)" 11

@@ -20,7 +20,7 @@ assert_nowhere() {
     run -1 grep -rl walrus "$ESDB_STORE"
     assert_equal "$(copies l)" "$1"
     assert_equal "$(copies next)" "$1"
-    assert_prints_nothing esdb-link info --skipped fails
+    assert_empty_stdout esdb-link info --skipped fails
     esdb-verify -q "$ESDB_STORE"
 }
 
@@ -71,7 +71,7 @@ assert_nowhere() {
     esdb-link create copy big --jq '.data.word = "jelly" + "fish"'
     esdb-link run --once copy
     esdb-link delete --with-stream copy
-    assert_prints_nothing copies copy
+    assert_empty_stdout copies copy
     esdb-scavenge -q
     run -1 grep -rl jellyfish store
     esdb-verify -q store

@@ -122,6 +122,6 @@ seconds() {
     events 5 a | esdb-append -q
     restricted esdb-scavenge -q --keep 1 --no-require-snapshot --archive a
     restricted esdb-backup -q --copy backup
-    assert_prints_nothing restricted esdb-doctor -q --deep --backup backup
+    assert_empty_stdout restricted esdb-doctor -q --deep --backup backup
     assert_equal "$(restricted esdb-read a --with-archive --count)" 5
 }

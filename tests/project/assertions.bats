@@ -49,7 +49,7 @@ assert_equal "$(positions s)" ''
 assert_equal "$(esdb-read s | grep -c secret)" 0
 assert_equal "$(esdb-read s | lines_of)" 0
 LINES
-    assert_each_is_found 'a tool that fails prints nothing too; use assert_prints_nothing'
+    assert_each_is_found 'a tool that fails prints nothing too; use assert_empty_stdout'
 }
 
 # bats test_tags=quick
@@ -79,7 +79,7 @@ both() {\n[ -e f ] && [ -e g ] # the result\n    }
 wait_for 60 eval '\n[ -e f ] && [ -e g ]\n'
 # [ -e f ] && [ -e g ]
 cat <<END\n[ -e f ] && [ -e g ]\nEND
-assert_prints_nothing esdb-read s
+assert_empty_stdout esdb-read s
 assert_equal "$(find . -name '*.esdb-new')" ''
 assert_equal "$(esdb-read s --count)" 0
 assert_equal "$(esdb-read s | wc -l)" 10
@@ -92,11 +92,11 @@ LINES
 }
 
 # bats test_tags=quick
-@test "assert_prints_nothing fails on output and on a status, also inside a pipeline" {
+@test "assert_empty_stdout fails on output and on a status, also inside a pipeline" {
     piped() { (exit "$1") | cat; }
-    assert_prints_nothing piped 0
-    run -1 assert_prints_nothing piped 99
+    assert_empty_stdout piped 0
+    run -1 assert_empty_stdout piped 99
     assert_line 'status  : 99'
-    run -1 assert_prints_nothing echo something
+    run -1 assert_empty_stdout echo something
     assert_line 'stdout  : something'
 }

@@ -165,7 +165,7 @@ fetch_raft() { "$REPO/scripts/fetch-raft" build/raft; }
     run -0 fetch_raft
     assert_equal "$(find build -type f | sort | xargs)" 'build/raft/include/raft.h build/raft/libraft.a build/raft/raft.pc'
     diff -r before system
-    assert_prints_nothing fetch_raft
+    assert_empty_stdout fetch_raft
     make -C "$REPO" raft-version RAFT_DIR="$PWD/build/raft"
     run -2 make -C "$REPO" raft-version RAFT_DIR=none
 }

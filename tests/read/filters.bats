@@ -35,7 +35,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --regex '^order-[12]$')" '0 1 2 4 7'
     assert_equal "$(positions --regex 'r-1$' '^c.*2')" '0 2 3 6 7'
     assert_equal "$(positions --regex 'order-1')" '0 2 5 7'
-    assert_prints_nothing positions --regex '^nothing$'
+    assert_empty_stdout positions --regex '^nothing$'
     run_split esdb-read --regex '('
     assert_equal "$status" 2
     assert_regex "$stderr" '\('
@@ -63,16 +63,16 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     esdb-append -q a <<<'{"event_type":"T","event_id":"i","metadata":{"k":"v\n","tags":["t\n"]},"data":{"s":"v\n"}}'
     run_split -4 esdb-read $'a\n'
     assert_output ''
-    for pattern in '?' '*a'; do assert_prints_nothing esdb-read "$pattern"$'\n'; done
-    for pattern in a '?' '*a'; do assert_prints_nothing esdb-stream list "$pattern"$'\n'; done
-    assert_prints_nothing positions --regex $'^a\n$'
-    assert_prints_nothing positions a -t $'T\n'
-    assert_prints_nothing positions a -t $'?\n'
-    assert_prints_nothing positions --id $'i\n'
-    assert_prints_nothing positions a --where k=v
-    assert_prints_nothing positions a --tag t
-    assert_prints_nothing positions a --match '{"data":{"s":"v"}}'
-    assert_prints_nothing positions a --select '.data.s == "v"'
+    for pattern in '?' '*a'; do assert_empty_stdout esdb-read "$pattern"$'\n'; done
+    for pattern in a '?' '*a'; do assert_empty_stdout esdb-stream list "$pattern"$'\n'; done
+    assert_empty_stdout positions --regex $'^a\n$'
+    assert_empty_stdout positions a -t $'T\n'
+    assert_empty_stdout positions a -t $'?\n'
+    assert_empty_stdout positions --id $'i\n'
+    assert_empty_stdout positions a --where k=v
+    assert_empty_stdout positions a --tag t
+    assert_empty_stdout positions a --match '{"data":{"s":"v"}}'
+    assert_empty_stdout positions a --select '.data.s == "v"'
     assert_equal "$(positions a --where k=$'v\n' --tag $'t\n' --match '{"data":{"s":"v\n"}}')" '0'
     for field in stream_id event_type event_id; do
         run_split esdb-append -q <<<"$(jq -c --arg f "$field" '{stream_id:"s",event_type:"T"} | .[$f] = "a\n"' <<<null)"
@@ -116,8 +116,8 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --where gone=null)" '3'
     assert_equal "$(positions --all --where shop=no=rth)" '5'
     assert_equal "$(positions --all --where shop=north --where n=7)" '0'
-    assert_prints_nothing positions --all --where shop=north --where n=8
-    assert_prints_nothing positions --all --where absent=null
+    assert_empty_stdout positions --all --where shop=north --where n=8
+    assert_empty_stdout positions --all --where absent=null
 }
 
 @test "--tag: any of them, --all-tags: all of them" {
@@ -125,7 +125,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --tag new)" '0 5'
     assert_equal "$(positions --all --tag new --tag web)" '0 1 5'
     assert_equal "$(positions --all --tag new --tag web --all-tags)" '0'
-    assert_prints_nothing positions --all --tag ne
+    assert_empty_stdout positions --all --tag ne
 }
 
 @test "--id: in the whole store, in a stream, several" {
@@ -133,7 +133,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --id e3)" '3'
     assert_equal "$(positions --id e5 --id e1 --id nowhere)" '1 5'
     assert_equal "$(positions order-1 --id e1 --id e2)" '2'
-    assert_prints_nothing positions --id nowhere
+    assert_empty_stdout positions --id nowhere
     run esdb-read --id nowhere --exit-status
     assert_failure 4
 }

@@ -17,7 +17,7 @@ shop() {
     assert_equal "$output" $'0\n5\n1\n"many"\n2\n7'
     assert_equal "$(esdb-read order-1 -r --jq .version)" $'2\n1\n0'
     assert_equal "$(esdb-read order-1 --jq 'select(.event_type == "Paid") | {type: .event_type}')" '{"type":"Paid"}'
-    assert_prints_nothing esdb-read order-1 --jq empty
+    assert_empty_stdout esdb-read order-1 --jq empty
 }
 
 @test "--jq works with filters, -n and -0" {

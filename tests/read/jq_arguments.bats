@@ -46,7 +46,7 @@ refused() {
     users
     esdb-sub create bobs s --select "$BY_USER" --arg who bob
     assert_equal "$(esdb-tail --name bobs --once --jq .version)" 1
-    assert_prints_nothing esdb-tail --name bobs s --once --arg other 1 --jq '$other' --select "$BY_USER" --arg who bob
+    assert_empty_stdout esdb-tail --name bobs s --once --arg other 1 --jq '$other' --select "$BY_USER" --arg who bob
     run ! esdb-tail --name bobs s --once --select "$BY_USER" --arg who ann
     assert_output --partial --change
     esdb-link create copies s --select "$BY_USER" --jq '{data: $ARGS.named}' --arg who bob

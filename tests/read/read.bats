@@ -31,7 +31,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions b)" '1 4 7'
     assert_equal "$(positions c a)" '0 2 3 5 6 8'
     assert_equal "$(positions '?')" '0 1 2 3 4 5 6 7 8'
-    assert_prints_nothing positions 'x*'
+    assert_empty_stdout positions 'x*'
     assert_equal "$(positions b 'b*' b)" '1 4 7'
 }
 
@@ -54,7 +54,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all -t T1)" '3 4 5'
     assert_equal "$(positions --all -t T0 --type T2)" '0 1 2 6 7 8'
     assert_equal "$(positions a -t 'T*')" '0 3 6'
-    assert_prints_nothing positions --all -t T
+    assert_empty_stdout positions --all -t T
 }
 
 @test "--from, --to, --versions, -n, -r" {
@@ -69,7 +69,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions b --versions 1)" '4'
     assert_equal "$(positions --all --versions 0..0)" '0 1 2'
     assert_equal "$(positions --all -n 2)" '0 1'
-    assert_prints_nothing positions --all -n 0
+    assert_empty_stdout positions --all -n 0
     assert_equal "$(positions --all -r)" '8 7 6 5 4 3 2 1 0'
     assert_equal "$(positions --all -r -n 2)" '8 7'
     assert_equal "$(positions b -r --versions ..1)" '4 1'

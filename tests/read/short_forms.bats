@@ -99,7 +99,7 @@ END
     assert_equal "$(versions web --from 2025-01-02 --to 2 -r)" '2 1'
     assert_equal "$(versions web --from 2025-01-02 --since 2025-01-04)" '3 4'
     assert_equal "$(versions web --from 2025-01-04 --since 2025-01-02)" '3 4'
-    assert_prints_nothing esdb-read web --from 2025
+    assert_empty_stdout esdb-read web --from 2025
     run -2 esdb-read web --from 2025-01-04 --to 2025-01-02
     run -2 esdb-read web --from -1
 }

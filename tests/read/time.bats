@@ -24,7 +24,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --until 2025-01-02T12:00:00Z)" '0 1'
     assert_equal "$(positions --all --until 2025-01-02T11:59:59.999999Z)" '0'
     assert_equal "$(positions --all --since 2025-01-04T12:00 --until 2025-01-04T12:00)" '3 4'
-    assert_prints_nothing positions --all --since 2025-01-05 --until 2025-01-06
+    assert_empty_stdout positions --all --since 2025-01-05 --until 2025-01-06
     assert_equal "$(positions s --since 2025-01-09)" '8 9'
 }
 
@@ -53,9 +53,9 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --since '1h ago')" '1 2'
     assert_equal "$(positions --all --until -1h30min)" '0'
     assert_equal "$(positions --all --since '2 minutes ago' --until now)" '2'
-    assert_prints_nothing positions --all --since tomorrow
+    assert_empty_stdout positions --all --since tomorrow
     assert_equal "$(positions --all --until tomorrow --since '3 days ago')" '0 1 2'
-    assert_prints_nothing positions --all --since +5min
+    assert_empty_stdout positions --all --since +5min
 }
 
 @test "time works with filters, -n, -r and streams" {
@@ -65,7 +65,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions s --until 2025-01-09 -r -n 2)" '7 6'
     assert_equal "$(positions --all --since 2025-01-03 --until 2025-01-09 -t D04 -t D07)" '3 4 6'
     assert_equal "$(positions s --since 2025-01-03 --versions 0..2)" '2'
-    assert_prints_nothing positions 'lat*' --until 2025-01-09
+    assert_empty_stdout positions 'lat*' --until 2025-01-09
 }
 
 @test "--as-of: the store as it was" {
@@ -74,7 +74,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --as-of 2025-01-04T12:00)" '0 1 2 3 4'
     assert_equal "$(positions --all --as-of pos:3)" '0 1 2 3'
     assert_equal "$(positions --all --as-of pos:3 -r -n 1)" '3'
-    assert_prints_nothing positions --all --as-of 2024-01-01
+    assert_empty_stdout positions --all --as-of 2024-01-01
     assert_equal "$(esdb-read --all --as-of now --count)" '10'
     assert_equal "$(esdb-read --all --as-of pos:0 --count)" '1'
     assert_equal "$(esdb-read --all --as-of 0 --count)" '0' # a time, as any number of microseconds
@@ -110,7 +110,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     assert_equal "$(positions --all --as-of 2025-01-03)" '0 1'
     assert_equal "$(esdb-stream version s --at 2025-01-03)" 1
     esdb-stream delete s
-    assert_prints_nothing positions --all --since 2025-01-01
+    assert_empty_stdout positions --all --since 2025-01-01
     esdb-append -q s <<<'{"event_type":"N"}'
     assert_equal "$(esdb-read s --since 2025-01-01 | jq .version)" 10
     assert_equal "$(esdb-read --all --since 2025-01-01 --count)" 1

@@ -483,7 +483,7 @@ SCRIPT
     nothing_half
     # all of an archive
     esdb-archive read a | jq -r .event_id | while read -r id; do esdb-scavenge -q --erase "$id" || exit 1; done
-    assert_prints_nothing keys
+    assert_empty_stdout keys
 }
 
 @test "an archive with a gap is restored with a gap" {
@@ -577,7 +577,7 @@ SCRIPT
     esdb-archive restore -q --new-times --into b "$(keys)"
     assert_equal "$(esdb-read b | versions)" '8 9 10 11 '
     esdb-read 'b*' >left
-    assert_prints_nothing comm -12 <(jq -r .event_id left | sort -u) <(head -n 8 ids | sort)
+    assert_empty_stdout comm -12 <(jq -r .event_id left | sort -u) <(head -n 8 ids | sort)
 }
 
 @test "erasing an event that is only archived is recorded in the store, so that no copy restores it" {
@@ -735,7 +735,7 @@ esdb-scavenge: the erasure is unfinished until esdb-scavenge has been run with e
     assert_equal "$(esdb-read --all --system | grep -c '"event_type":"$archive-place"')" 1
     # the store's own folder is looked at in any case
     esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive store/archive a | jq -r .event_id)"
-    assert_prints_nothing keys --archive store/archive
+    assert_empty_stdout keys --archive store/archive
     run -4 esdb-scavenge -q --archive=store/archive --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"
     assert_output --partial 'not examined: archives in'
     run_split esdb-scavenge -q --archive=away --erase "$(esdb-archive read --archive away a | head -n 1 | jq -r .event_id)"

@@ -21,12 +21,7 @@ days() {
 # nights DAY…: archives the events of each DAY, to $place or the store.
 nights() {
     local day
-    for day; do silent esdb-scavenge -q "--archive${place:+=$place}" --before-version $((2 * day)) --no-require-snapshot --all; done
-}
-
-silent() {
-    run -0 "$@"
-    assert_output ''
+    for day; do assert_silent esdb-scavenge -q "--archive${place:+=$place}" --before-version $((2 * day)) --no-require-snapshot --all; done
 }
 
 files() {
@@ -46,7 +41,7 @@ files() {
     assert_equal "a/0-1.archive $(files)" "$all"
     assert_equal "$(stat -c %s store/tables/archives)" $((index * 5 / 6))
     count=$(esdb-read --all --system --count)
-    silent esdb-archive delete --before @2001 'a*'
+    assert_silent esdb-archive delete --before @2001 'a*'
     assert_equal "$(esdb-read --all --system --count)" "$count"
 }
 
@@ -54,16 +49,16 @@ files() {
     days 4 a
     nights 1 2 3
     esdb-backup -q copy
-    silent esdb-archive delete -q --before @3000 a
+    assert_silent esdb-archive delete -q --before @3000 a
     run -0 esdb-read a --with-archive --count
     assert_output 4
-    silent esdb-archive verify -q
-    silent esdb-verify -q
-    silent esdb-backup -q copy
+    assert_silent esdb-archive verify -q
+    assert_silent esdb-verify -q
+    assert_silent esdb-backup -q copy
     assert_equal "$(find copy -name '*.archive' -printf '%f')" 4-5.archive
     run -0 esdb-doctor --deep
     nights 4
-    silent esdb-scavenge -q --erase a-4-0
+    assert_silent esdb-scavenge -q --erase a-4-0
     rm store/archive/a/4-5.archive
     run -5 esdb-archive verify -q
     assert_output --partial 4-5
@@ -80,7 +75,7 @@ files() {
     run -5 esdb-archive delete -q --before @9000 a
     assert_equal "$(files)" 'a/0-1.archive a/2-3.archive'
     esdb-archive delete "${output##* }"
-    silent esdb-archive delete --before @9000 a
+    assert_silent esdb-archive delete --before @9000 a
     assert_equal "$(files)" a/0-1.archive
 }
 
@@ -112,7 +107,7 @@ files() {
 @test "an expiry waits for a locked directory longer than other commands" {
     days 2 a
     nights 1
-    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 silent strace -o trace -P "$(realpath store/archive)" \
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 assert_silent strace -o trace -P "$(realpath store/archive)" \
         -e trace=flock -e inject=flock:error=EAGAIN:when=1..260 esdb-archive delete -q --before @9000 a
     assert_equal "$(grep -c INJECTED trace)" 260
     assert_equal "$(files)" ''
@@ -162,13 +157,13 @@ files() {
     days 4 s{1..101}
     nights 1 2 3 4
     esdb-scavenge -q --erase s1-1-1
-    for time in 2000 3000; do silent esdb-archive delete -q --before @$time 's*'; done
+    for time in 2000 3000; do assert_silent esdb-archive delete -q --before @$time 's*'; done
     seq 3000 | esdb-append -q --lines -t T --batch 100 filler
-    silent esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     assert_equal "$(esdb-read --all --system --type '$archives-expired' --jq '.data.ranges | length' | xargs)" '100 1'
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -o trace -e trace=/^open esdb-archive delete --before @3000 's*'
     assert_equal "$(grep -c '\.archive"' trace)" 101
-    silent esdb-verify -q
+    assert_silent esdb-verify -q
 }
 
 @test "an expiry that is killed raises no alarm, and the next one finishes it" {
@@ -177,10 +172,10 @@ files() {
     nights 1 2
     for call in fdatasync fsync fsync; do
         run -137 strace -o /dev/null -e trace=$call -e inject=$call:signal=KILL esdb-archive delete --archive cold --before @3000 a
-        silent esdb-archive verify -q --archive cold
-        silent esdb-scavenge -q --archive=cold
+        assert_silent esdb-archive verify -q --archive cold
+        assert_silent esdb-scavenge -q --archive=cold
     done
-    silent esdb-archive delete -q --archive cold --before @3000 a
+    assert_silent esdb-archive delete -q --archive cold --before @3000 a
     assert_equal "$(files)" ''
     assert_equal "$(stat -c %s store/tables/archives-*)" 0
     nights 3
@@ -194,7 +189,7 @@ files() {
     days 4 a
     nights 1 2
     run -1 cp /dev/zero cold/full
-    silent env TMPDIR="$PWD/cold" esdb-archive delete -q --archive cold --before @2000 a
+    assert_silent env TMPDIR="$PWD/cold" esdb-archive delete -q --archive cold --before @2000 a
     assert_equal "$(files)" 'a/2-3.archive full'
 }
 
@@ -202,7 +197,7 @@ files() {
     days 2 a b
     nights 1
     rm -r store/archive/b
-    silent esdb-archive delete -q --lost b/0-1.archive
+    assert_silent esdb-archive delete -q --lost b/0-1.archive
     mv store/archive/a mislaid
     run ! esdb-scavenge -q --erase a-1-0
     run -0 esdb-archive delete -q --lost a/0-1.archive
@@ -240,10 +235,10 @@ files() {
     esdb-backup -q copy
     run -9 esdb-backup restore -q --to "pos:$position" copy restored
     assert_output --partial 'whose archive was deleted'
-    silent esdb-archive -S restored verify -q
-    silent esdb-archive -S restored delete -q --before @4000 a
-    silent esdb-archive -S restored verify -q
-    assert_prints_nothing find restored -name '*.archive'
+    assert_silent esdb-archive -S restored verify -q
+    assert_silent esdb-archive -S restored delete -q --before @4000 a
+    assert_silent esdb-archive -S restored verify -q
+    assert_empty_stdout find restored -name '*.archive'
 }
 
 # Archives two of four days of the stream a to the directory of a policy.
@@ -263,13 +258,13 @@ archive_by_policy() {
     run -3 esdb-archive -S restored delete --before @9000 a
     option=$(grep -o -e '--archive=[^ ]*' <<<"$output")
     assert_equal "$(files)" 'a/0-1.archive a/2-3.archive'
-    silent esdb-archive -S restored delete -q --before @2000 "$option" a
+    assert_silent esdb-archive -S restored delete -q --before @2000 "$option" a
     assert_equal "$(files)" a/2-3.archive
     esdb-stream set -S restored "$option" a
     esdb-backup -q -S restored second
     esdb-backup restore -q second again
     run -3 esdb-archive -S again delete --before @9000 a
-    silent esdb-archive -S restored delete -q --before @9000 a
+    assert_silent esdb-archive -S restored delete -q --before @9000 a
     assert_equal "$(files)" ''
 }
 
@@ -278,8 +273,8 @@ archive_by_policy() {
     mkdir cold
     mount -t tmpfs -o size=1m,mode=755 none cold 2>/dev/null || skip 'cannot mount'
     archive_by_policy
-    silent esdb-archive delete -q --before @9000 a
-    silent esdb-archive delete --before @9000 a
+    assert_silent esdb-archive delete -q --before @9000 a
+    assert_silent esdb-archive delete --before @9000 a
     nights 3
     umount cold
     run ! esdb-archive delete --before @9000 a
@@ -294,14 +289,14 @@ archive_by_policy() {
     rm -r store
     esdb-backup restore -q copy store
     esdb-stream set --archive=cold a
-    silent esdb-archive delete -q --before @2000 a
+    assert_silent esdb-archive delete -q --before @2000 a
     run -0 esdb-archive delete -q --before 2200-01-01 a
     assert_output --regexp 'another history.*\[missing-archives\]'
     assert_equal "$(files)" a/4-9.archive
     run -0 esdb-archive delete --dry-run --before 2200-01-01 a
     rm "${output##*: }"
-    silent esdb-archive delete --before 2200-01-01 a
-    silent esdb-archive verify -q
+    assert_silent esdb-archive delete --before 2200-01-01 a
+    assert_silent esdb-archive verify -q
 }
 
 @test "archives that expired after the backup can be given up in the restored store" {
@@ -311,18 +306,18 @@ archive_by_policy() {
     esdb-backup restore -q copy restored
     run -5 esdb-archive -S restored verify -q
     assert_output --partial 'delete --lost'
-    silent esdb-archive -S restored delete -q --lost a/0-1.archive a/2-3.archive
-    silent esdb-archive -S restored verify -q
-    silent esdb-archive -S restored delete --archive=cold --before @9000 a
+    assert_silent esdb-archive -S restored delete -q --lost a/0-1.archive a/2-3.archive
+    assert_silent esdb-archive -S restored verify -q
+    assert_silent esdb-archive -S restored delete --archive=cold --before @9000 a
 }
 
 @test "archives that were moved to another directory are read, erased and expired there" {
     archive_by_policy
     mv cold new
     esdb-stream set --archive=new a
-    silent esdb-archive delete -q --lost --archive=cold
-    silent esdb-scavenge -q --erase a-1-0
+    assert_silent esdb-archive delete -q --lost --archive=cold
+    assert_silent esdb-scavenge -q --erase a-1-0
     assert_equal "$(esdb-read a --with-archive --count)" 7
-    silent esdb-archive delete -q --before @2000 a
+    assert_silent esdb-archive delete -q --before @2000 a
     assert_equal "$(place=new files)" a/2-3.archive
 }

@@ -23,11 +23,6 @@ log() {
     seq -f "%.0f GET /shop/item $(printf '%0130d' 0)" "$2" | esdb-append -q --lines -t Line --batch 500 "$1"
 }
 
-silently() {
-    run -0 "$@"
-    assert_output ''
-}
-
 # assert_count N ARGUMENT...
 assert_count() {
     run -0 esdb-read --count "${@:2}"
@@ -45,9 +40,9 @@ secrets_in() {
 
 # bats test_tags=quick
 @test "a plain scavenge archives what a size limit removes, and readers find it" {
-    silently esdb-stream set --max-size 2M --archive=old 'log-*'
+    assert_silent esdb-stream set --max-size 2M --archive=old 'log-*'
     log log-web 12000
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     [ "$(esdb-read log-web --count)" -lt 12000 ]
     assert_not_exists store/archive
     assert_count 12000 --with-archive log-web
@@ -55,9 +50,9 @@ secrets_in() {
     assert_output --partial 12000
     key=$(esdb-archive list 'log-*' | jq -rs '.[0].key')
     assert_exists "old/$key"
-    silently esdb-archive exists "$key"
-    silently esdb-archive verify -q
-    silently esdb-archive delete "$key"
+    assert_silent esdb-archive exists "$key"
+    assert_silent esdb-archive verify -q
+    assert_silent esdb-archive delete "$key"
     assert_not_exists "old/$key"
 }
 
@@ -85,7 +80,7 @@ secrets_in() {
     assert_output --partial "write --archive=$here/old"
     run -2 esdb-stream set --archive --no-archive a
     run -2 esdb-stream set --archive '$snapshot:*'
-    silently esdb-stream set
+    assert_silent esdb-stream set
 }
 
 @test "a named location comes first, then the most specific policy, then the configuration" {
@@ -108,11 +103,11 @@ secrets_in() {
     ten a session
     esdb-scavenge --plan --keep 1 --no-require-snapshot --all >plan
     esdb-stream set --archive=old a
-    silently esdb-scavenge -q --apply plan
+    assert_silent esdb-scavenge -q --apply plan
     assert_count 2 --all
     new_store shop
     ten a
-    silently esdb-scavenge -q --keep 2 --no-require-snapshot a
+    assert_silent esdb-scavenge -q --keep 2 --no-require-snapshot a
     assert_archives old/a/0-8.archive
 }
 
@@ -130,7 +125,7 @@ secrets_in() {
     assert_equal "${#lines[@]}" 2
     assert_count 12011 --all
     mkdir old
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     assert_count 12010 --with-archive a log-web
     mv old away
     run -9 esdb-read --with-archive a
@@ -148,7 +143,7 @@ secrets_in() {
     assert_output --partial "does not belong to the store's owner"
     assert_count 10 a
     chown 0 old
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
 }
 
 @test "a record with a command, a relative path or an unknown value keeps the events" {
@@ -167,19 +162,19 @@ secrets_in() {
 @test "without a policy, a scavenge warns if it stops archiving a stream" {
     ten a
     cut() { esdb-scavenge -q --no-require-snapshot a --keep "$@"; }
-    silently cut 9
-    silently cut 8 --archive=old
-    silently cut 7 --archive=old --dry-run
+    assert_silent cut 9
+    assert_silent cut 8 --archive=old
+    assert_silent cut 7 --archive=old --dry-run
     for option in --dry-run --json; do
         run -0 cut 7 "$option"
         assert_output --regexp 'a: this scavenge removes events without an archive.*\[removed-events\]'
     done
     esdb-stream set --archive=old a
-    silently cut 6
+    assert_silent cut 6
     esdb-stream set --no-archive a
     run -0 cut 5
     assert_output --partial 'removes events without an archive'
-    silently cut 4
+    assert_silent cut 4
     assert_archives old/a/{1-1,3-3}.archive
 }
 
@@ -188,12 +183,12 @@ secrets_in() {
     esdb-stream set --max-count 4 --archive=old a
     esdb-stream set --max-count 4 --archive=other b
     esdb-scavenge -q
-    silently esdb-scavenge -q --erase a.1
-    silently esdb-scavenge -q --erase b.1 --archive=other
+    assert_silent esdb-scavenge -q --erase a.1
+    assert_silent esdb-scavenge -q --erase b.1 --archive=other
     run -0 esdb-scavenge --erase-selected --all -t T2 --dry-run
     assert_equal "${#lines[@]}" 2
-    silently esdb-scavenge -q --erase-selected --all -t T2
-    silently esdb-scavenge -q --erase-selected --all -t T3 --archive=old
+    assert_silent esdb-scavenge -q --erase-selected --all -t T2
+    assert_silent esdb-scavenge -q --erase-selected --all -t T3 --archive=old
     assert_equal "$(secrets_in old), $(secrets_in other)" '0 4 5, 0 4 5'
     mv old away
     run -9 esdb-scavenge -q --erase-selected --all -t T9 --dry-run
@@ -202,10 +197,10 @@ secrets_in() {
     mkdir old
     run -9 esdb-scavenge -q
     mv -T away old
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     assert_equal "$(secrets_in old)" '0 5'
     esdb-stream delete --hard --confirm b b
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     assert_archives old/a/0-5.archive
 }
 
@@ -221,7 +216,7 @@ secrets_in() {
     done
     esdb-stream set -S "$URL" --max-count 1 a
     esdb-stream set -S "$URL" --max-count 1 b
-    silently esdb-scavenge -q -S "$URL"
+    assert_silent esdb-scavenge -q -S "$URL"
     assert_archives old/a/{0-4,5-8}.archive
     assert_count 10 -S "$URL" --with-archive a
 }
@@ -236,7 +231,7 @@ secrets_in() {
     "$OLD/esdb-stream" set --max-count 2 a
     "$OLD/esdb-verify" -q store
     ten a
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     assert_archives old/a/0-7.archive
 }
 

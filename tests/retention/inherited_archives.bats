@@ -29,11 +29,6 @@ checksums() {
     find cold -type f -exec cksum {} + | sort
 }
 
-silently() {
-    run -0 "$@"
-    assert_output ''
-}
-
 # refused STATUS COMMAND...: it names both remedies, and does not advise a scavenge of the original's directory.
 refused() {
     run "-$1" "${@:2}"
@@ -49,7 +44,7 @@ confirm() {
 
 @test "a restored store reads an inherited directory, but neither adds, erases nor deletes there" {
     assert_equal "$(esdb-read a --with-archive --count)" 5
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     refused 9 esdb-doctor -q
     refused 3 esdb-archive delete a/0-2.archive
     refused 3 esdb-archive delete --before 2200-01-01 a
@@ -69,9 +64,9 @@ confirm() {
 @test "a restored store that has replaced its original finishes an erasure once the advice is followed" {
     refused 9 esdb-scavenge -q --erase 1.2
     confirm
-    silently night 2
+    assert_silent night 2
     assert_equal "$(esdb-read a --with-archive -R --jq .event_id | xargs)" '1.1 1.3 1.4 1.5 2.1 2.2 2.3 2.4 2.5'
-    silently esdb-doctor -q --deep
+    assert_silent esdb-doctor -q --deep
 
     esdb-backup -q ./second
     esdb-backup -q restore second again
@@ -82,16 +77,16 @@ confirm() {
 @test "a rehearsal that follows the advice leaves the original's archives alone" {
     refused 9 night 2
     eval "$(advised 'esdb-stream set [^;]*--archive [^;]*$')"
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
     run -9 esdb-scavenge -q --erase 2.1
     eval "$(advised 'esdb-archive delete [^;]*--lost --archive=[^[:space:]]*')"
-    silently night 3
-    silently esdb-doctor -q
+    assert_silent night 3
+    assert_silent esdb-doctor -q
     assert_equal "$(checksums)" "$original"
 }
 
 @test "naming the inherited directory allows one command to change it" {
-    silently esdb-scavenge -q --erase 1.2 --archive=cold
+    assert_silent esdb-scavenge -q --erase 1.2 --archive=cold
     assert_equal "$(esdb-read -S store a --with-archive --count)" 4
     original=$(checksums)
     refused 9 night 2
@@ -103,14 +98,14 @@ confirm() {
     refused 9 night 2
     refused 9 esdb-scavenge -q --erase 1.2
     confirm
-    silently esdb-scavenge -q
+    assert_silent esdb-scavenge -q
 }
 
 @test "a backup does not delete the archives of its store, but a store that was moved does" {
     run -3 esdb-archive -S backup delete a/0-2.archive
     assert_equal "$(checksums)" "$original"
     mv store moved
-    silently esdb-archive -S moved delete a/0-2.archive
+    assert_silent esdb-archive -S moved delete a/0-2.archive
 }
 
 # The original archives once more before it is lost, so its last archive has events that the restored store never had.
@@ -127,7 +122,7 @@ replace_original() {
     replace_original
     run -0 esdb-read a --with-archive --count
     assert_output 15
-    silently esdb-doctor -q --deep
+    assert_silent esdb-doctor -q --deep
     rm cold/a/3-7.archive
     run -9 esdb-read a --with-archive --id 2.1
     run -9 esdb-read a --with-archive --count
@@ -149,7 +144,7 @@ replace_original() {
     night 2
     run -0 esdb-read a --with-archive --count
     assert_output 10
-    silently esdb-doctor -q --deep
+    assert_silent esdb-doctor -q --deep
     rm cold/a/[5-8]-*.archive
     run -9 esdb-read a --with-archive --count
     run -5 esdb-doctor -q --deep
@@ -168,8 +163,8 @@ replace_original() {
         assert_equal "$(grep -c 3-8.archive <<<"$output")" 1
     done
     rm cold/a/3-8.archive
-    silently esdb-scavenge -q
-    silently esdb-doctor -q --deep
+    assert_silent esdb-scavenge -q
+    assert_silent esdb-doctor -q --deep
 }
 
 @test "every kind of erasure names an inherited directory that got its first archive after the backup" {
@@ -186,7 +181,7 @@ replace_original() {
     refused 9 esdb-scavenge -q -S selected --erase-selected --type T a
     esdb-stream delete -S deleted --hard --confirm a a
     refused 9 esdb-scavenge -q -S deleted
-    silently esdb-scavenge -q -S by-id --compact-only --archive=cold
+    assert_silent esdb-scavenge -q -S by-id --compact-only --archive=cold
     assert_equal "$(esdb-archive read a -R --jq .event_id | xargs)" '1.1 1.3'
 }
 

@@ -34,7 +34,7 @@ lose_history() {
     mv store/archive/a/{0-4,5-8}.archive .
     scavenge --archive --keep 1 a
     assert_equal "$(numbers --with-archive a)" '0 1 2 100 101 102 103 104 105 106 107 108'
-    assert_prints_nothing esdb-doctor -q --deep
+    assert_empty_stdout esdb-doctor -q --deep
 }
 
 @test "a left-over archive outside the store is found by the scavenge and the doctor" {
@@ -47,7 +47,7 @@ lose_history() {
     mv outside/a/*.archive .
     scavenge --archive=outside --keep 1 a
     assert_equal "$(numbers --with-archive=outside a)" '0 1 2 100 101 102 103 104 105 106 107 108'
-    assert_prints_nothing esdb-doctor -q --deep --archive outside
+    assert_empty_stdout esdb-doctor -q --deep --archive outside
 }
 
 @test "a left-over archive is found before its stream has reached its versions" {
@@ -78,7 +78,7 @@ lose_history() {
     esdb-backup restore -q backup restored
     export ESDB_STORE=$PWD/restored
     events 3 a 100 | esdb-append -q
-    assert_prints_nothing scavenge --archive=outside --keep 1 a
+    assert_empty_stdout scavenge --archive=outside --keep 1 a
     events 30 a 200 | esdb-append -q
-    assert_prints_nothing scavenge --archive=outside --keep 1 a
+    assert_empty_stdout scavenge --archive=outside --keep 1 a
 }

@@ -24,7 +24,7 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
 @test "esdb-archive verify reads the archives of every directory" {
     keep 3 --archive=near
     keep 2 --archive=far
-    assert_prints_nothing esdb-archive verify -q --archive=near --archive=far
+    assert_empty_stdout esdb-archive verify -q --archive=near --archive=far
     flip near/u/* 40
     run -5 esdb-archive verify -q --archive=near --archive=far
     assert_output --partial near/u/
@@ -34,7 +34,7 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
     events 2 other | esdb-append -q
     esdb-scavenge -q --no-require-snapshot --keep 1 --archive u other
     mv shop/archive/u away
-    assert_prints_nothing esdb-stream delete --hard --confirm=other other
+    assert_empty_stdout esdb-stream delete --hard --confirm=other other
     run -0 esdb-stream delete --hard --confirm=u u
     assert_output --regexp 'warning: the archive u/.* is missing'
 }
@@ -42,11 +42,11 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
 @test "an erasure warns of a missing archive that has no other events" {
     keep 3 --archive --no-compact
     keep 2 --archive --no-compact
-    assert_prints_nothing esdb-scavenge -q --erase u-2 --no-compact
+    assert_empty_stdout esdb-scavenge -q --erase u-2 --no-compact
     mv shop/archive/u away
     run -0 esdb-scavenge -q --erase u-1
     assert_output --regexp 'warning: the archive u/.* is missing'
-    assert_prints_nothing esdb-scavenge -q
+    assert_empty_stdout esdb-scavenge -q
 }
 
 @test "every run names a location that may have archives of a permanently deleted stream" {
@@ -67,7 +67,7 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
     assert_output --partial 'warning: u: its name stays in the subscription or projection named,'
     assert_output --partial 'warning: u: its name stays in the link $link:linked,'
     refute_output --partial pattern
-    assert_prints_nothing esdb-scavenge -q
+    assert_empty_stdout esdb-scavenge -q
 }
 
 @test "an erasure by a filter warns of events that match only after upcasting, also in archives" {
@@ -78,7 +78,7 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
     keep 2 --archive
     run -0 esdb-scavenge --erase-selected -q u --match '{"data":{"email":"m1"}}'
     assert_output --partial 'such as the one at position 0'
-    assert_prints_nothing esdb-scavenge --erase-selected -q u --match '{"data":{"mail":"m1"}}'
+    assert_empty_stdout esdb-scavenge --erase-selected -q u --match '{"data":{"mail":"m1"}}'
 }
 
 @test "esdb-verify names the versions that a segment from after a scavenge lacks" {

@@ -284,7 +284,7 @@ alone_and_in_pairs() {
     mv former away
     esdb-archive delete --lost --archive former
     mv away former
-    assert_prints_nothing esdb-archive list
+    assert_empty_stdout esdb-archive list
 }
 
 @test "a former directory of another user is not read" {

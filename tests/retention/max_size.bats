@@ -58,7 +58,7 @@ fits() {
     # shellcheck disable=SC2016 # a system stream
     run -2 esdb-stream set --max-size 1M --max-count 1 '$snapshot:*'
     assert_output --partial 'cannot have a size limit'
-    assert_prints_nothing esdb-stream set
+    assert_empty_stdout esdb-stream set
 }
 
 @test "the oldest events of the matching streams go, and no others" {
@@ -302,7 +302,7 @@ fits() {
             esdb-append -q --preserve --system --batch 10
     }
     log 2000 logs-a
-    assert_prints_nothing state
+    assert_empty_stdout state
     esdb-stream set --max-size 1M 'logs-*'
     esdb-read --all --system --jq '{stream_id, event_type, data}' >events
     for case in 1:ok 3:warning; do
@@ -321,7 +321,7 @@ fits() {
     printf 'defaults: {retention: {archive: %s/old}}\n' "$PWD" >config.yaml
     ESDB_CONFIG=$PWD/config.yaml run -0 esdb-scavenge -q --archive
     assert_output --partial "leave it out to use $PWD/old"
-    ESDB_CONFIG=$PWD/config.yaml assert_prints_nothing esdb-scavenge -q
+    ESDB_CONFIG=$PWD/config.yaml assert_empty_stdout esdb-scavenge -q
 }
 
 @test "the index of the archives takes nothing from the limit" {
@@ -365,8 +365,8 @@ fits() {
     log 6600 logs-a
     limit=$(($(size) - 500000))
     esdb-stream set --max-size "$limit" 'logs-*'
-    assert_prints_nothing esdb-scavenge --dry-run
-    assert_prints_nothing esdb-scavenge -q
+    assert_empty_stdout esdb-scavenge --dry-run
+    assert_empty_stdout esdb-scavenge -q
     assert_equal "$(count logs-a)" 6600
     assert [ "$(size)" -le "$limit" ]
 }
@@ -378,7 +378,7 @@ fits() {
     esdb-stream set --max-size 1M 'logs-*'
     for _ in 1 2 3 4; do
         seq 10000 | esdb-append -q --lines -t T --batch 200 logs-a
-        assert_prints_nothing esdb-scavenge -q
+        assert_empty_stdout esdb-scavenge -q
         assert [ "$(count logs-a)" -gt 3500 ]
     done
     removed=$((40000 - $(count logs-a)))

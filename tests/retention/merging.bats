@@ -51,7 +51,7 @@ empty_queue() {
     has_answers s
     verifies s
     before=$(ls -i s s/log)
-    assert_prints_nothing esdb-scavenge -q
+    assert_empty_stdout esdb-scavenge -q
     assert_equal "$(ls -i s s/log)" "$before"
 }
 
@@ -197,8 +197,8 @@ empty_queue() {
     has_answers from-early
 
     answers s >want
-    assert_prints_nothing esdb-backup -q nightly
-    assert_prints_nothing esdb-backup -q --follow --once target
+    assert_empty_stdout esdb-backup -q nightly
+    assert_empty_stdout esdb-backup -q --follow --once target
     for from in nightly target; do
         esdb-backup restore -q "$from" "from-$from"
         has_answers "from-$from"

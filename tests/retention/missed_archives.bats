@@ -291,7 +291,7 @@ END
     esdb-backup -q --copy archived
     rm -r store/archive/a
     run -4 esdb-scavenge -q --erase unknown
-    assert_prints_nothing esdb-backup restore -q logged harmless
+    assert_empty_stdout esdb-backup restore -q logged harmless
     run -4 esdb-scavenge -q --erase a.1
     run -9 esdb-scavenge -q --erase-selected a -t T2
     for backup in logged archived; do
@@ -322,7 +322,7 @@ killed_at_first_removal() {
     seq 0 1 | sed 's/.*/{"event_id":"a.&","event_type":"T&"}/' | esdb-append -q a
     esdb-scavenge -q --erase a.0
     esdb-scavenge -q --erase-selected a -t T1
-    assert_prints_nothing esdb-read --all --system -t '$erasure-*'
+    assert_empty_stdout esdb-read --all --system -t '$erasure-*'
 }
 
 @test "a scavenge warns once of an archive that was given up and is back, if an erasure has missed it" {
@@ -343,7 +343,7 @@ killed_at_first_removal() {
     assert_output --partial 'a/0-2.archive was given up and is back'
     assert_output --partial 'b/0-2.archive was given up and is back'
     refute_output --partial c/0-2.archive
-    assert_prints_nothing esdb-scavenge -q --erase a.1 --erase b.1
+    assert_empty_stdout esdb-scavenge -q --erase a.1 --erase b.1
     assert_equal "$(ids_in store/archive/[ab]/*)" 'a.0 a.2 b.0 b.2'
 }
 
@@ -355,5 +355,5 @@ killed_at_first_removal() {
     mv tape cold
     run -0 esdb-scavenge -q --archive=cold
     assert_output --partial 'a/0-2.archive was given up and is back'
-    assert_prints_nothing esdb-scavenge -q --archive=cold
+    assert_empty_stdout esdb-scavenge -q --archive=cold
 }

@@ -27,16 +27,11 @@ night() {
     esdb-scavenge -q
 }
 
-silently() {
-    run -0 "$@"
-    assert_output ''
-}
-
 @test "readers of archives name a disk that is not mounted" {
     mount_disk
     esdb-stream set --max-count 1 --archive=disk '*'
     night a
-    silently esdb-archive list 'b*'
+    assert_silent esdb-archive list 'b*'
     umount disk
     for words in list 'read a*' 'read --all --archive=disk' 'exists a/0-3.archive'; do
         read -ra arguments <<<"$words"
@@ -63,7 +58,7 @@ silently() {
     night a
     mv old/* disk
     esdb-stream set --archive=disk a
-    silently esdb-archive delete -q --lost --archive=old
+    assert_silent esdb-archive delete -q --lost --archive=old
     umount disk
     run -9 esdb-doctor -q
     assert_line --index 0 --partial "mounted at $here/disk;"
@@ -77,9 +72,9 @@ silently() {
     esdb-stream set --max-count 1 --archive=disk a
     night a
     rm store/tables/places
-    silently night
+    assert_silent night
     umount disk
-    silently night
+    assert_silent night
     run -9 night a
     assert_not_exists disk/a
 }
@@ -88,7 +83,7 @@ silently() {
     esdb-stream set --max-count 1 --archive=old a
     night a
     night a
-    silently esdb-verify -q
+    assert_silent esdb-verify -q
     mv old/a/0-3.archive saved
     run -5 esdb-verify -q
     assert_output --partial 'a/0-3.archive: is missing'
@@ -103,7 +98,7 @@ silently() {
     sed -n '/^mv -T /,/^```/{/^```/d; s/cold/old/; s/bigger/new/; p}' "$REPO/docs/operating/archives.md" >steps
     bash -e steps
     assert_not_exists old
-    silently esdb-doctor -q
+    assert_silent esdb-doctor -q
     assert_equal "$(esdb-read log-a --with-archive --count)" 4
 }
 
@@ -111,10 +106,10 @@ silently() {
     eval "$(sed -n '/^copy_archives() {/,/^}/{s/cold/old/g; p}' "$REPO/docs/operating/archives.md")"
     esdb-stream set --max-count 1 --archive=old '*'
     night a b
-    silently copy_archives
+    assert_silent copy_archives
     assert_exists mirror/b/0-3.archive
     esdb-archive delete -q b/0-3.archive
-    silently copy_archives
+    assert_silent copy_archives
     assert_not_exists mirror/b/0-3.archive
 
     mv old/a/0-3.archive intact
@@ -149,10 +144,10 @@ silently() {
     night a
     mv -T old new
     esdb-stream set --archive=new a
-    silently esdb-archive delete -q --lost --archive=old
-    silently esdb-backup -q ./backup
+    assert_silent esdb-archive delete -q --lost --archive=old
+    assert_silent esdb-backup -q ./backup
     night a
-    silently esdb-backup -q ./backup
+    assert_silent esdb-backup -q ./backup
 }
 
 @test "the doctor and esdb-verify name a directory that a scavenge would refuse" {
@@ -165,7 +160,7 @@ silently() {
     run -6 esdb-verify -q
     assert_output --partial "old: does not belong to the store's owner"
     chown 0 old
-    silently esdb-doctor -q
+    assert_silent esdb-doctor -q
 }
 
 @test "a restored copy with a directory of its own leaves the old one to the original, and finishes erasures" {
@@ -179,8 +174,8 @@ silently() {
     run -9 esdb-scavenge -q --erase "$(esdb-read a -n 1 -R --jq .event_id)"
     run -0 esdb-archive delete --lost --archive=old
     assert_output --partial 'left to the store from which this one was restored'
-    silently night a
-    silently esdb-archive verify -q
+    assert_silent night a
+    assert_silent esdb-archive verify -q
     assert_equal "$(esdb-read -S store a --with-archive --count)" 5
 
     esdb-stream set --no-archive a
@@ -196,8 +191,8 @@ silently() {
     run -9 esdb-scavenge -q --erase "$id"
     run -0 eval "$(advised 'esdb-archive delete --lost --archive=[^[:space:]]*')"
     refute_output --partial 'gave up'
-    silently night a
-    silently esdb-verify -q
+    assert_silent night a
+    assert_silent esdb-verify -q
     assert_equal "$(esdb-read a --with-archive --count)" 9
     run -3 esdb-archive delete --lost --archive=old
 }
@@ -210,13 +205,13 @@ silently() {
     run -4 esdb-archive delete -q --lost --archive=store/archive
     mv store/archive/a new
     esdb-stream set --archive=new a
-    silently esdb-archive delete -q --lost --archive=store/archive
+    assert_silent esdb-archive delete -q --lost --archive=store/archive
     for target in backup fresh; do
-        silently esdb-backup -q "./$target"
+        assert_silent esdb-backup -q "./$target"
         run -0 esdb-backup --verify "$target"
     done
-    silently esdb-verify -q
-    silently esdb-scavenge -q --erase "$(esdb-archive read a -n 1 -R --jq .event_id)"
+    assert_silent esdb-verify -q
+    assert_silent esdb-scavenge -q --erase "$(esdb-archive read a -n 1 -R --jq .event_id)"
     assert_equal "$(esdb-read a --with-archive --count)" 9
     rm new/a/4-8.archive store/archive/b/0-3.archive
     run -5 esdb-verify -q
@@ -253,8 +248,8 @@ silently() {
     assert_output --partial "$here/old"
     rm -r old
     esdb-archive relocate old new
-    silently night a
-    silently esdb-doctor -q --deep
+    assert_silent night a
+    assert_silent esdb-doctor -q --deep
     assert_equal "$(esdb-read --with-archive --all --count)" 19
     run -4 esdb-archive relocate old new
 }
@@ -263,18 +258,18 @@ silently() {
     esdb-stream set --max-count 1 --archive a
     night a
     mv store/archive/a old
-    silently esdb-archive relocate store/archive old
-    silently esdb-backup -q ./backup
+    assert_silent esdb-archive relocate store/archive old
+    assert_silent esdb-backup -q ./backup
     night a
     mv -T old new
     ln -s new old
-    silently esdb-archive relocate old new
+    assert_silent esdb-archive relocate old new
     night a
     mv new/a store/archive
-    silently esdb-archive relocate new store/archive
+    assert_silent esdb-archive relocate new store/archive
     rm -r old new
-    silently night a
-    silently esdb-verify -q
+    assert_silent night a
+    assert_silent esdb-verify -q
     assert_equal "$(esdb-read --with-archive a --count)" 20
 }
 
@@ -308,12 +303,12 @@ silently() {
     truncate -s 100 new/a/0-3.archive
     run -5 esdb-archive delete --lost --archive=store/archive
     cp backup/archive/a/0-3.archive new/a
-    silently esdb-archive delete --lost --archive=store/archive
+    assert_silent esdb-archive delete --lost --archive=store/archive
     truncate -s 100 new/a/0-3.archive
     run -0 esdb-backup -q ./backup
     assert_output --partial 'keeps its earlier copy'
     cp backup/archive/a/0-3.archive new/a
-    silently esdb-backup -q ./backup
+    assert_silent esdb-backup -q ./backup
     assert_not_exists backup/archive/a/0-3.archive
 }
 
@@ -324,9 +319,9 @@ silently() {
     night a
     cp -a old/. new
     rm -r old/a
-    silently esdb-archive delete -q --archive=new --before 2200-01-01 a b
+    assert_silent esdb-archive delete -q --archive=new --before 2200-01-01 a b
     cp -a old/. new
-    silently esdb-archive delete --archive=new b/0-3.archive
+    assert_silent esdb-archive delete --archive=new b/0-3.archive
     rm -r old/b
     run -5 esdb-archive verify -q
     assert_output --partial 'a/0-3.archive: is missing'

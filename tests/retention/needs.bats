@@ -15,18 +15,13 @@ warns() {
     assert_equal "$(wc -l <<<"$stderr")" 1
 }
 
-is_silent() {
-    run_split "$@"
-    assert_equal "$status $stderr" '0 '
-}
-
 # A projection of 6 events, of which 2 are gone. It has not read the event "home".
 outlive_events() {
     put a1 1 4
     esdb-append -q -t Address --no-data --event-id home a2
     put a2 1 2
     total
-    is_silent scavenge --keep 2 a1 "$@"
+    assert_empty_stderr scavenge --keep 2 a1 "$@"
 }
 
 @test "an erasure, its dry runs and the doctor name a projection that cannot be rebuilt" {
@@ -55,17 +50,17 @@ outlive_events() {
     put a2 3 4
     put b 1 2
     esdb-fold --name whole b
-    is_silent esdb-scavenge --erase a2-3 --erase b-1 --dry-run
-    is_silent esdb-scavenge --erase a2-3 --erase b-1
+    assert_empty_stderr esdb-scavenge --erase a2-3 --erase b-1 --dry-run
+    assert_empty_stderr esdb-scavenge --erase a2-3 --erase b-1
     assert_equal "$(total)" 7
     esdb-sub remove total
-    is_silent esdb-scavenge --erase home
+    assert_empty_stderr esdb-scavenge --erase home
 }
 
 @test "a scavenge names a projection that is waiting to be rebuilt" {
     put a 1 5
     total
-    is_silent esdb-scavenge --erase a-5
+    assert_empty_stderr esdb-scavenge --erase a-5
     warns 'a: the projection total could not go on.*waiting to be rebuilt' scavenge --keep 1 a --dry-run
     warns 'a: the projection total cannot go on' scavenge --keep 1 a
     run -9 total
@@ -77,7 +72,7 @@ outlive_events() {
     put a 3 6
     warns 'a: the projection total could not.*Run it first' scavenge --ignore-subscriptions --keep 1 a --plan
     total
-    is_silent scavenge --ignore-subscriptions --archive --keep 1 a
+    assert_empty_stderr scavenge --ignore-subscriptions --archive --keep 1 a
     put a 7 9
     warns 'a: the projection total cannot go on' scavenge --ignore-subscriptions --archive --keep 1 a
     run -9 total
@@ -91,11 +86,11 @@ outlive_events() {
         put $stream 3 6
         esdb-fold --save-snapshot $stream
     done
-    is_silent esdb-scavenge --archive --keep 4 'a*'
+    assert_empty_stderr esdb-scavenge --archive --keep 4 'a*'
     warns 'a1 and other streams: the fold "jq .*" could no longer' esdb-scavenge --archive --keep 3 'a*' --dry-run
     count --save-snapshot a2
     warns 'a1: the fold "jq .*" can no longer .* version 1 ' esdb-scavenge --archive --keep 3 'a*'
-    is_silent esdb-scavenge --archive --keep 2 'a*'
+    assert_empty_stderr esdb-scavenge --archive --keep 2 'a*'
     run -9 count a1
     count --with-archive --save-snapshot a1
     assert_equal "$(count a1)" 6
@@ -105,7 +100,7 @@ outlive_events() {
     put a 1 2
     esdb-fold --save-snapshot a
     put a 3 6
-    is_silent esdb-stream truncate a --before 2
+    assert_empty_stderr esdb-stream truncate a --before 2
     warns 'a: the fold "tagged" can no longer' esdb-stream truncate a --before 3
 }
 
@@ -115,7 +110,7 @@ outlive_events() {
     put a 4 6
     count --save-snapshot a
     esdb-fold --save-snapshot a
-    is_silent esdb-scavenge --keep 3 a
+    assert_empty_stderr esdb-scavenge --keep 3 a
     warns 'a: no snapshot would be left .* the fold "tagged"' esdb-scavenge --erase a-5 --dry-run
     warns 'a: no snapshot is left .* the fold "tagged"' esdb-scavenge --erase a-5
     run -9 esdb-fold a
@@ -148,7 +143,7 @@ outlive_events() {
     run -9 esdb-scavenge --dry-run --erase a-3
     assert_output --partial 'not examined'
     refute_output --partial 'unfinished'
-    is_silent esdb-scavenge --dry-run --erase a-1 --archive=away
+    assert_empty_stderr esdb-scavenge --dry-run --erase a-1 --archive=away
 }
 
 log() { seq -f "%.0f $(printf '%0200d' 0)" "$2" | esdb-append -q --lines -t Line --batch 100 "$1"; }
@@ -159,7 +154,7 @@ log() { seq -f "%.0f $(printf '%0200d' 0)" "$2" | esdb-append -q --lines -t Line
     esdb-fold --save-snapshot log-a
     log log-a 5
     log log-b 8000
-    is_silent esdb-scavenge -q
+    assert_empty_stderr esdb-scavenge -q
     log log-a 1000
     log log-b 8000
     warns '.* log-a keeps 1005 older events until a newer snapshot' esdb-scavenge -q --dry-run
@@ -177,6 +172,6 @@ log() { seq -f "%.0f $(printf '%0200d' 0)" "$2" | esdb-append -q --lines -t Line
     log log-b 8000
     warns '.* log-a keeps 1000 older events until the subscription slow' esdb-scavenge -q
     log log-b 2000
-    is_silent esdb-scavenge -q --ignore-subscriptions
+    assert_empty_stderr esdb-scavenge -q --ignore-subscriptions
     assert_equal "$(esdb-read log-a --count)" 0
 }

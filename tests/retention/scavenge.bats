@@ -81,7 +81,7 @@ system() {
     assert_equal "$(versions a)" '3 4 5 '
     assert_equal "$(versions b)" '0 1 '
     scavenge --keep 0 b
-    assert_prints_nothing versions b
+    assert_empty_stdout versions b
 }
 
 @test "combined, the stricter protection wins" {
@@ -98,7 +98,7 @@ system() {
     fill 20 a b
     cp -r store before
     scavenge --before-version 1000 a
-    assert_prints_nothing versions a
+    assert_empty_stdout versions a
     assert_equal "$(esdb-stream version a)" 19
     assert_equal "$(esdb-stream info a | jq -c '[.count,.first_version,.last_version]')" '[0,20,19]'
     run esdb-stream exists a
@@ -484,7 +484,7 @@ system() {
     assert_output 0
     # the list is changed as before when its newest record is gone
     esdb-sub parked drop pk "$(esdb-sub parked list pk --json | jq .position)" >/dev/null
-    assert_prints_nothing esdb-sub parked list pk --json
+    assert_empty_stdout esdb-sub parked list pk --json
     decoded
     esdb-verify -q
 }
@@ -673,9 +673,9 @@ PYTHON
     run_split esdb-stream set --max-count 0 --max-size 0 kept
     assert_success
     assert_regex "$stderr" 'the policy of k\* still applies.*the size limit of k\* still applies'
-    assert_prints_nothing esdb-stream set --max-count 0 --max-size 0 other
-    assert_prints_nothing esdb-stream set --max-age 36500d kept
+    assert_empty_stdout esdb-stream set --max-count 0 --max-size 0 other
+    assert_empty_stdout esdb-stream set --max-age 36500d kept
     esdb-scavenge -q
     assert_equal "$(esdb-read kept --count)" 3
-    assert_prints_nothing esdb-stream set --max-count 0 --max-size 0 'k*'
+    assert_empty_stdout esdb-stream set --max-count 0 --max-size 0 'k*'
 }

@@ -65,7 +65,7 @@ sound() {
         assert_equal "$(jq -c ".data.$member" <<<"$restated")" "$(jq -c ".data.$member" <<<"$newest")"
     done
     info | cmp - known
-    assert_prints_nothing esdb-tail --name mail --once
+    assert_empty_stdout esdb-tail --name mail --once
     events 1 a 7 | esdb-append -q
     assert_equal "$(esdb-tail --name mail --once | jq -r .version)" 135
     roll
@@ -108,7 +108,7 @@ bytes_of_log() {
     # the second time there is nothing to do, and nothing is written
     before=$(cat store/log/*.log | sha256sum)
     assert_equal "$(esdb-scavenge --json '$sub:mail')" '{"segments":0,"events":0,"bytes":0,"left":0,"compressed":0,"decompressed":0}'
-    assert_prints_nothing esdb-scavenge --json --dry-run
+    assert_empty_stdout esdb-scavenge --json --dry-run
     assert_equal "$(cat store/log/*.log | sha256sum)" "$before"
 }
 
@@ -173,7 +173,7 @@ bytes_of_log() {
     # "*" means streams of users
     esdb-tail --name mail a --from start --once
     checkpoints 1 3 | own
-    assert_prints_nothing esdb-scavenge --dry-run --keep 1 --json '*'
+    assert_empty_stdout esdb-scavenge --dry-run --keep 1 --json '*'
     assert_equal "$(esdb-scavenge --dry-run --json '$sub:*' | jq .count)" 4
 }
 

@@ -41,7 +41,7 @@ copy() {
     run -9 esdb-scavenge -q --erase-selected a -t A
     assert_output --partial 'until this command has been repeated with each such --archive'
     esdb-scavenge -q --erase-selected a -t A --archive=cold
-    assert_prints_nothing find cold -type f
+    assert_empty_stdout find cold -type f
 }
 
 @test "an erasure is unfinished until a lost archive is back and was searched" {
@@ -82,7 +82,7 @@ copy() {
     run -9 esdb-scavenge -q
     mv -T unmounted cold
     esdb-scavenge -q --archive=cold
-    assert_prints_nothing find cold -type f
+    assert_empty_stdout find cold -type f
     add b 0 0
     esdb-scavenge -q --archive=cold --erase b.0 # now it is known to be empty
 }
@@ -94,7 +94,7 @@ copy() {
     run -9 esdb-scavenge -q --archive=cold --erase a.3
     give_up
     esdb-scavenge -q
-    assert_prints_nothing find store/tables -name 'archives-*'
+    assert_empty_stdout find store/tables -name 'archives-*'
 }
 
 @test "a location that lacks one of its archives does not count as examined" {

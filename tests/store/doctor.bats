@@ -20,7 +20,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     esdb-doctor --json >found
     assert_equal "$(jq -r .check found | uniq | xargs)" \
         'log space owners cluster archives erasures imports subscriptions parked links retention backups proofs'
-    assert_prints_nothing esdb-doctor -q --deep
+    assert_empty_stdout esdb-doctor -q --deep
 }
 
 # bats test_tags=quick
@@ -51,7 +51,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
             finds log damaged --backup bad --backup good
             assert_output --partial "$log"
             take_advice
-            assert_prints_nothing esdb-doctor -q --deep
+            assert_empty_stdout esdb-doctor -q --deep
         done
     done
     assert_equal "$(esdb-read a --count)" 2000
@@ -82,7 +82,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     sed -i 's/^store_id: ......../store_id: 00000000/' store/store.yaml
     finds log damaged
     take_advice
-    assert_prints_nothing esdb-doctor -q --deep
+    assert_empty_stdout esdb-doctor -q --deep
 }
 
 @test "a store that has lost its whole log is restored" {
@@ -101,7 +101,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
         echo 'Input/output error' >"./$name/poison"
         run -5 esdb-doctor -q "./$name"
         (cd / && eval "${lines[2]}")
-        assert_prints_nothing esdb-doctor -q "./$name"
+        assert_empty_stdout esdb-doctor -q "./$name"
     done
 }
 
@@ -160,7 +160,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     finds retention note
     assert_output 'a keeps 2 expired events until -the reader has caught up'
     run -9 take_advice
-    assert_prints_nothing esdb-doctor -q --max-wait 0 --skip subscriptions
+    assert_empty_stdout esdb-doctor -q --max-wait 0 --skip subscriptions
     finds subscriptions warning --max-wait 0
     take_advice
     take_advice last_resort
@@ -205,7 +205,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     finds archives note
     finds archives unknown --archive outside
     take_advice last_resort
-    assert_prints_nothing esdb-doctor -q --archive outside
+    assert_empty_stdout esdb-doctor -q --archive outside
 }
 
 @test "only --deep reads many archives to rule out erased events" {
@@ -250,7 +250,7 @@ archive() { esdb-scavenge -q --no-require-snapshot --before-version "$@" a; }
     cp store/log/0000000000000001.idx old.idx
     esdb-scavenge -q --no-require-snapshot --before-version 300 a
     mv -f old.idx store/log/0000000000000001.idx
-    assert_prints_nothing python3 -c 'import fcntl, subprocess
+    assert_empty_stdout python3 -c 'import fcntl, subprocess
 lock = open("store/lock", "r+")
 fcntl.lockf(lock, fcntl.LOCK_EX, 1, 2)  # the byte that a compaction locks
 subprocess.run(["esdb-verify", "-q"], check=True)'
@@ -298,12 +298,12 @@ END
     export TARGET="exec:sh $PWD/transport"
     esdb-backup -q --follow --once "$TARGET"
     touch overtake
-    assert_prints_nothing esdb-doctor -q --deep --backup "$TARGET"
+    assert_empty_stdout esdb-doctor -q --deep --backup "$TARGET"
     assert_not_exists overtake
 
     rm objects/pieces/*
     finds backups damaged --backup "$TARGET"
     run -5 take_advice
     esdb-backup -q --follow --once "$TARGET"
-    assert_prints_nothing esdb-doctor -q --deep --backup "$TARGET"
+    assert_empty_stdout esdb-doctor -q --deep --backup "$TARGET"
 }

@@ -84,7 +84,7 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     finds erasures warning --archive outside
     finds erasures warning --deep --archive outside
     take_advice
-    assert_prints_nothing esdb-doctor -q --deep --archive outside
+    assert_empty_stdout esdb-doctor -q --deep --archive outside
 }
 
 @test "events wait by the clock, also after it was ahead" {
@@ -94,7 +94,7 @@ append_ahead() { echo "{\"event_type\":\"T\",\"epoch_us\":$(($(date +%s) + 72000
     esdb-link create copy a --jq .
     esdb-backup -q backup
     events 1 a | esdb-append -q
-    assert_prints_nothing esdb-doctor -q --backup backup
+    assert_empty_stdout esdb-doctor -q --backup backup
     finds subscriptions warning --max-wait 0
     finds links warning --max-wait 0
     finds backups warning --max-age 0 --backup backup

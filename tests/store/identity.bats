@@ -210,7 +210,7 @@ PY
     events 3 a 2 | esdb-append -q
     esdb-tail --all --cursor-file c --from start --until-end >out
     assert_equal "$(lines_of out)" 5
-    assert_prints_nothing esdb-tail --all --cursor-file c --until-end
+    assert_empty_stdout esdb-tail --all --cursor-file c --until-end
     rm -r s
     esdb-backup -q restore b s
     for n in 2 4; do # shorter than it was, and longer

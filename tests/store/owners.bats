@@ -17,7 +17,7 @@ teardown() {
 
 # belongs_to USER:GROUP PATH...
 belongs_to() {
-    assert_prints_nothing find "${@:2}" ! -uid "${1%:*}" -o ! -gid "${1#*:}"
+    assert_empty_stdout find "${@:2}" ! -uid "${1%:*}" -o ! -gid "${1#*:}"
 }
 
 @test "every kind of restore follows the owner of an empty directory, and gives nothing of the backup away" {
@@ -126,5 +126,5 @@ belongs_to() {
     unit esdb-backup restore -q backup restored
     events 1500 a | unit esdb-append -q -S restored --batch 100
     belongs_to 65534:4242 shared backup target restored
-    assert_prints_nothing find shared backup target restored -type d ! -perm -070
+    assert_empty_stdout find shared backup target restored -type d ! -perm -070
 }

@@ -23,7 +23,7 @@ keeps_features() {
     assert_output --partial 'only --deep'
     finds backups damaged --deep --backup backup
     take_advice
-    assert_prints_nothing find backup -type f -links +1
+    assert_empty_stdout find backup -type f -links +1
 }
 
 @test "for an empty store.yaml, the doctor first asks for a backup" {

@@ -356,7 +356,7 @@ now_us() {
     assert_equal "$before" 0
     run_split esdb-read busy
     assert_regex "$status" '^[04]$' # 4 if the last deletion came after the last append
-    assert_prints_nothing jq "select(.version < $gone)" <<<"$output"
+    assert_empty_stdout jq "select(.version < $gone)" <<<"$output"
     esdb-stream undelete busy
     assert_equal "$(esdb-read busy | jq -s 'map(.version) == [range(240)]')" true
     run esdb-verify

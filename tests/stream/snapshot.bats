@@ -241,9 +241,9 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     save 2
     esdb-snapshot delete -q orders-1
     save 3
-    assert_prints_nothing versions --as-of pos:9
+    assert_empty_stdout versions --as-of pos:9
     assert_equal "$(versions --as-of pos:10)" '2 '
-    assert_prints_nothing versions --as-of pos:11
+    assert_empty_stdout versions --as-of pos:11
     assert_equal "$(versions --as-of pos:12)" '3 '
     run esdb-snapshot load --as-of pos:10 orders-1
     assert_output '{"v":2}'

@@ -36,7 +36,7 @@ is_revoked() {
     run_split esdb-token trust "$admin"
     assert_message 3 "esdb-token: key $admin was revoked and cannot be trusted again"
     is_revoked kept
-    assert_prints_nothing esdb-token trust
+    assert_empty_stdout esdb-token trust
     run jq -r .event_type < <(esdb-read '$tokens')
     assert_output "$(printf '$%s\n' issuer-trusted issuer-distrusted issuer-trusted revoked)"
 }
@@ -65,7 +65,7 @@ esdb-token: none: No such file or directory"
     new_store
     printf '{"stream_id":"$tokens","version":0,"event_id":"a","epoch_us":1,"event_type":"$revoked","data":{"id":"%064d","expires":1000}}\n' 0 |
         esdb-append -q --preserve --system
-    assert_prints_nothing esdb-token revocations
+    assert_empty_stdout esdb-token revocations
     assert_equal "$(esdb-token revocations --all | jq .expires)" 1000
 }
 
@@ -121,7 +121,7 @@ esdb-token: none: No such file or directory"
     esdb-token revoke "$thief"
     esdb-init copy
     esdb-read --all --system | esdb-append -q --preserve --system -S copy
-    assert_prints_nothing esdb-token trust -S copy
+    assert_empty_stdout esdb-token trust -S copy
     assert_equal "$(esdb-token revocations -S copy | jq -r .id)" "$thief"
     run -7 esdb-token verify -S copy kept
     assert_output --partial 'token is for another store'

@@ -30,7 +30,7 @@ log() {
     mv away journal
     log second 50 99
     from-journal -D journal
-    assert_prints_nothing from-journal -D journal
+    assert_empty_stdout from-journal -D journal
     assert_imported 100 '.data | select(.MESSAGE | length == 5000) | .N'
 }
 
@@ -41,7 +41,7 @@ log() {
     log second 5 9
     run -0 from-journal -D journal
     assert_output --partial 'warning: the last imported entry was deleted'
-    assert_prints_nothing from-journal -D journal
+    assert_empty_stdout from-journal -D journal
     assert_imported 10 .data.N
 }
 
@@ -51,7 +51,7 @@ log() {
     from-journal -D journal
     rm journal/second.journal
     log third 5 9 "$SECOND_BOOT"
-    assert_prints_nothing from-journal -D journal
+    assert_empty_stdout from-journal -D journal
     assert_imported 10 .data.N
 }
 
@@ -75,7 +75,7 @@ log() {
     run -1 from-journal -D journal
     assert_output --partial 'gone back in time'
     mv punctual journal/second.journal
-    assert_prints_nothing from-journal -D journal
+    assert_empty_stdout from-journal -D journal
     assert_equal "$(esdb-read journal --count)" 10
 }
 
@@ -95,7 +95,7 @@ log() {
     MACHINE=2 log other 0 4 "$SECOND_BOOT"
     run -1 from-journal -D journal
     assert_output --partial 'import each machine by itself'
-    assert_prints_nothing from-journal -D journal "_MACHINE_ID=$(printf %032d 1)"
+    assert_empty_stdout from-journal -D journal "_MACHINE_ID=$(printf %032d 1)"
     RESUME=other from-journal -D journal "_MACHINE_ID=$(printf %032d 2)"
     assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" '5 6 7 8 9 0 1 2 3 4'
 }
@@ -131,7 +131,7 @@ log() {
 @test "imports with different filters do not share a cursor" {
     log first 0 4
     from-journal -D journal N=3 --since 2020-01-01
-    assert_prints_nothing from-journal -D journal N=3
+    assert_empty_stdout from-journal -D journal N=3
     run -1 from-journal -D journal N=1
     assert_output --partial 'give each filter its own RESUME'
     RESUME=other from-journal -D journal N=1
@@ -140,9 +140,9 @@ log() {
 
 @test "a pattern that matches nothing is no failure" {
     log first 0 4
-    assert_prints_nothing from-journal -D journal -g '7$'
+    assert_empty_stdout from-journal -D journal -g '7$'
     log second 5 9
-    assert_prints_nothing from-journal -D journal -g '7$'
-    assert_prints_nothing from-journal -D journal -g '7$'
+    assert_empty_stdout from-journal -D journal -g '7$'
+    assert_empty_stdout from-journal -D journal -g '7$'
     assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" 7
 }

@@ -49,7 +49,7 @@ teardown() {
     produce 0 50 59
     produce 1 60 99
     unless_it_hangs from-kafka
-    assert_prints_nothing from-kafka
+    assert_empty_stdout from-kafka
     assert_imported 100 .data.payload
 }
 
@@ -110,6 +110,6 @@ teardown() {
     produce 0 0 9
     esdb-append -q --resume kafka-events --cursor .offset --cursor-per .partition -t Message \
         --map stream_id='{.topic}-{.partition}' <<<'{"topic":"events","partition":0,"offset":0,"payload":0}'
-    assert_prints_nothing from-kafka
+    assert_empty_stdout from-kafka
     assert_imported 10 .data.payload
 }

@@ -47,7 +47,7 @@ teardown() {
     server_up
     publish 50 99
     from-nats
-    assert_prints_nothing from-nats
+    assert_empty_stdout from-nats
     assert_imported 100 '.data.payload | fromjson | .position'
 }
 
@@ -94,7 +94,7 @@ purge() {
     server_down
     server_up
     publish 5 9
-    assert_prints_nothing from-nats
+    assert_empty_stdout from-nats
     assert_imported 10 '.data.payload | fromjson | .position'
     server_down
     rm -r nats
@@ -110,6 +110,6 @@ purge() {
     jetstream create EVENTS events
     publish 0 9
     jetstream read EVENTS 0 | sed -n 1,5p | esdb-append -q --resume nats --cursor .seq -t Message --map stream_id=.subject
-    assert_prints_nothing from-nats
+    assert_empty_stdout from-nats
     assert_imported 10 '.data.payload | fromjson | .position'
 }

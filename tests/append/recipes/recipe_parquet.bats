@@ -46,6 +46,6 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     run -1 from-parquet
     assert_output --partial 'events were removed from a,'
     to-parquet
-    assert_prints_nothing from-parquet --checked
+    assert_empty_stdout from-parquet --checked
     assert_equal "$(esdb-read a --count)" 1
 }

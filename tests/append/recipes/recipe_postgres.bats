@@ -51,7 +51,7 @@ rows() {
     server_up
     sql -c "$(rows 50 99)"
     from-postgres
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     assert_imported 100 .data.n
 }
 
@@ -96,7 +96,7 @@ assert_went_back() {
     export RESUME=outbox-2
     from-postgres
     sql -c "$(rows 8 9)"
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     assert_imported 10 .data.n
 }
 
@@ -122,7 +122,7 @@ assert_went_back() {
     sql -c "$(rows 0 1)"
     from-postgres
     sql -c 'ALTER TABLE outbox ADD COLUMN created timestamptz DEFAULT clock_timestamp()' -c "$(rows 2 3)"
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     assert_imported 4 .data.n
 }
 
@@ -130,9 +130,9 @@ assert_went_back() {
     sql -c "$(rows 0 4)"
     from-postgres
     sql -c 'DELETE FROM outbox WHERE id < 3' -c 'VACUUM (FULL, FREEZE) outbox' -c "$(rows 5 6)"
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     sql -c 'DELETE FROM outbox' -c "$(rows 7 9)"
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     assert_imported 10 .data.n
 }
 
@@ -140,6 +140,6 @@ assert_went_back() {
     sql -c "$(rows 0 9)"
     sql -c "SELECT json_build_object('cursor', concat(tx, ' ', id), 'stream', stream, 'data', data) FROM outbox WHERE id = 1" |
         esdb-append -q --resume outbox --cursor .cursor -t Row --map stream_id=.stream --map data=.data
-    assert_prints_nothing from-postgres
+    assert_empty_stdout from-postgres
     assert_imported 10 .data.n
 }

@@ -129,7 +129,7 @@ archives_survive() {
     touch known_hosts
     run -6 back_up
     assert_output --partial knownhosts
-    assert_prints_nothing find served -type f
+    assert_empty_stdout find served -type f
     sed "s/^/[127.0.0.1]:$(cat port) /" "$RCLONE_CACHE_DIR"/serve-sftp/*.pub >known_hosts
     back_up
 }
