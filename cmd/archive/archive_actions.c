@@ -7,6 +7,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_moved.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/cursor/archive_read.h"
@@ -330,6 +331,16 @@ static int check_other_copies(esdb_archive *a, esdb_archive *holder, const char 
     return 0;
 }
 
+static bool is_named_by_policy(esdb *db, const esdb_archive *holder, const char *key) {
+    struct es_archive_policies all;
+    struct es_archive_entry e;
+    const bool is_named = es_archive_policies_load(db, &all, NULL) == 0 &&
+                          fmt_archive_key_parse(fmt_text(key), e.stream, &e.stream_len, &e.from, &e.to) &&
+                          es_archive_is_named_by_policy(holder, &all, ES_ARCHIVE_STREAM(&e));
+    es_archive_policies_release(&all);
+    return is_named;
+}
+
 /* Deletes the first copy only, since another one may be the reason why the user can spare it. */
 static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_member *m;
@@ -343,9 +354,9 @@ static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esd
         i++;
     const enum es_location_kind kind = m ? m->location->kind : ES_LOCATION_OWN;
     const char *where = esdb_archive_where(holder);
-    if (kind > ES_LOCATION_POLICY)
+    if (kind != ES_LOCATION_OWN && !is_named_by_policy(db, holder, key))
         return es_fail(err, ESDB_ENOTFOUND,
-                       "%s: is neither in the store nor in the directory of a policy; to delete it, add --archive=%s",
+                       "%s: is neither in the store nor in the directory of its policy; to delete it, add --archive=%s",
                        key, ES_SHELL_WORD(where));
     rc = es_archive_open_checked(db, kind == ES_LOCATION_OWN ? NULL : where, ESDB_APPEND, &writer, err);
     if (rc == 0)

@@ -126,7 +126,7 @@ static void finish(const struct run *run, const char *where, struct es_expiry *x
         warn_of_other_history(x, where, run->r->dry_run);
     if (x->has_spared)
         es_warn(ES_WARN_MISSING_ARCHIVES,
-                "a directory keeps old archives of streams whose policy names another location; to delete them, add "
+                "a directory keeps old archives of streams for which no policy names it; to delete them, add "
                 "--archive=%s",
                 ES_SHELL_WORD(where));
     es_expiry_release(x);

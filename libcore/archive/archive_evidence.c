@@ -132,10 +132,10 @@ int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *ex
     return rc;
 }
 
-bool es_archive_belongs_elsewhere(const esdb_archive *a, const struct es_archive_policies *all,
-                                  struct esdb_text stream) {
+bool es_archive_is_named_by_policy(const esdb_archive *a, const struct es_archive_policies *all,
+                                   struct esdb_text stream) {
     const struct es_archive_policy *p = es_archive_policy_of(all, stream);
-    return p && !is_named(a, p->directory);
+    return p && is_named(a, p->directory);
 }
 
 bool es_archive_is_mirror(esdb_archive *a, struct esdb_text stream) {
@@ -143,7 +143,7 @@ bool es_archive_is_mirror(esdb_archive *a, struct esdb_text stream) {
     if (es_archive_is_known(a))
         return false;
     (void)es_archive_policies_load(a->db, &all, NULL);
-    const bool is_mirror = es_archive_belongs_elsewhere(a, &all, stream);
+    const bool is_mirror = es_archive_policy_of(&all, stream) && !es_archive_is_named_by_policy(a, &all, stream);
     es_archive_policies_release(&all);
     return is_mirror;
 }

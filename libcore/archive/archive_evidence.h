@@ -34,9 +34,9 @@ void es_evidence_release(struct es_evidence *v);
 int es_archive_skip_unused(esdb_archive *a, struct esdb_text stream, uint64_t *version, uint64_t before,
                            struct esdb_error *err);
 
-/* Returns whether the stream has a policy that names another location than `a`, which is outside the store. */
-bool es_archive_belongs_elsewhere(const esdb_archive *a, const struct es_archive_policies *all,
-                                  struct esdb_text stream);
+/* Returns whether the stream has a policy that names `a`, which is outside the store. */
+bool es_archive_is_named_by_policy(const esdb_archive *a, const struct es_archive_policies *all,
+                                   struct esdb_text stream);
 
 /* Returns whether a location has only a spare copy of a stream's archives: a policy says where they belong, and the store has never
  * used this location. Deleting there says nothing about the archives that the store expects. */

@@ -52,7 +52,8 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
     struct reading r = {.before_us = x->before_us};
     struct esdb_error why = {0};
     const struct es_archive_manifest *m = &r.manifest;
-    const bool is_spared = es_archive_belongs_elsewhere(x->location, &x->policies, ES_ARCHIVE_STREAM(e));
+    const bool is_spared =
+        x->follows_policies && !es_archive_is_named_by_policy(x->location, &x->policies, ES_ARCHIVE_STREAM(e));
     if (is_spared && x->has_spared)
         return KEPT;
     const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);

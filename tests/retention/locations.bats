@@ -335,6 +335,11 @@ alone_and_in_pairs() {
     run -0 esdb-archive delete -q --before now a c
     assert_output --partial "add --archive=$PWD/former"
     assert_equal "$(find former policy -name '*.archive')" former/a/0-1.archive
+    esdb-stream set --no-archive a
+    run -0 esdb-archive delete -q --before now a
+    assert_output --partial "add --archive=$PWD/former"
+    run -4 esdb-archive delete a/0-1.archive
+    assert_exists former/a/0-1.archive
     esdb-archive delete -q --before now --archive=former a
     assert_not_exists former/a/0-1.archive
 }

@@ -7,7 +7,7 @@
  *   former       if it passes that check; read only for what others lack     no
  *   command      no                                                          no
  *
- * In a policy's directory, an expiry also spares the streams whose policy names another location. */
+ * In a policy's directory, only the archives of those streams are deleted whose own policy names it. */
 #ifndef ES_LOCATIONS_H
 #define ES_LOCATIONS_H
 
