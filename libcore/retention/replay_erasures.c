@@ -65,6 +65,18 @@ static int is_truncated(struct taking *t, struct esdb_text stream, const struct 
     return rc;
 }
 
+/* For an erasure without a time: clears *out if `from` has removed an event with that version, and the record of that shows another
+ * time than the event in `to`. An emptied event may have lost its time. */
+static int compare_with_removal(struct taking *t, struct esdb_text stream, uint64_t version, bool *out) {
+    struct es_event_trace there;
+    bool is_other = false;
+    int rc = es_stream_trace(t->to, stream, version, &there, t->err);
+    if (rc == 0 && there.checksum != 0)
+        rc = es_removed_had_other_time(t->from, stream, version, there.epoch_us, there.epoch_us, &is_other, t->err);
+    *out = !is_other;
+    return rc;
+}
+
 /* Sets *out if the erased event exists in `to`, visible or not. A different event can have its version and position if
  * either store was restored from an older copy and then continued. */
 static int is_there(struct taking *t, struct esdb_text stream, const struct es_erased_event *x,
@@ -73,6 +85,8 @@ static int is_there(struct taking *t, struct esdb_text stream, const struct es_e
     int rc = es_event_identity(t->to, stream, x->version, &there, t->err);
     *out = rc == 0 && es_erased_event_is(x, there.epoch_us, there.checksum) &&
            (x->epoch_us || (there.position < decision->position && there.epoch_us <= decision->epoch_us));
+    if (*out && x->epoch_us == 0)
+        rc = compare_with_removal(t, stream, x->version, out);
     if (rc == 0 && !*out)
         *out = stands_in(t, stream, x->version);
     return rc == ESDB_ENOTFOUND ? is_truncated(t, stream, x, out) : rc;

@@ -390,3 +390,17 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     export ESDB_STORE=$PWD/r
     assert_shows a '1 2 3 4' --with-archive=far
 }
+
+@test "--erasures spares an event whose version the other store has used again, archived and erased" {
+    mark
+    add a 1
+    esdb-backup restore -q --to "$point" s other
+    ESDB_STORE=$PWD/other add a 7 8 9
+    esdb-link create -S other copies a --jq '{data: {n: .data.n}}'
+    esdb-link run -S other --once
+    ESDB_STORE=$PWD/other add filler 1 2 3
+    remove -S other --archive --keep 1 a
+    esdb-scavenge -q -S other --erase a-7
+    restore 0 --erasures other s
+    assert_shows a 1
+}
