@@ -8,8 +8,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_fork.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_set.h"
 #include "libcore/archive/locations/archive_policy.h"
@@ -197,6 +199,32 @@ static uint64_t size_of(const esdb_archive *a, const char *key) {
     return !a->command && es_fstatat(a->dir, key, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
+/* Returns the first version of an archive that the store has given to an event of its own since a restore, or UINT64_MAX. */
+static uint64_t first_reused_version(esdb_archive *a, const struct es_archive_entry *e) {
+    struct es_archive_manifest m;
+    uint64_t first = UINT64_MAX;
+    if (!a->db->settings.restored || a->command)
+        return first;
+    if (es_archive_load_manifest(a, e->key, &m, NULL) == 0 &&
+        es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OF_OTHER_HISTORY) {
+        const struct es_archive_fork fork = es_archive_fork_find(a->db, &m);
+        first = es_archive_fork_own_from(a->db, &fork, ES_ARCHIVE_STREAM(e), (struct es_version_range){e->from, e->to});
+    }
+    es_archive_manifest_release(&m);
+    return first;
+}
+
+/* An archive of an abandoned history must not hide the loss of the store's own. Only an audit that reads archives can tell. */
+static void add_intact(struct auditor *x, esdb_archive *a, size_t place, const struct es_archive_entry *e) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    const bool reads = x->request->depth == ES_AUDIT_DEEP || x->out->places[place].is_verified;
+    const uint64_t reused = reads ? first_reused_version(a, e) : UINT64_MAX;
+    if (reused <= e->from)
+        return;
+    fmt_archive_key(ES_ARCHIVE_STREAM(e), e->from, MIN(e->to, reused - 1), key);
+    es_buffer_printf(&x->intact_keys, "%s\n", key);
+}
+
 static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struct esdb_text keys,
                          struct esdb_error *err) {
     struct es_archive_search index = {.a = a};
@@ -213,7 +241,7 @@ static int examine_files(struct auditor *x, esdb_archive *a, size_t place, struc
             x->out->places[place].present++;
             if (x->request->depth != ES_AUDIT_KEYS)
                 x->out->places[place].bytes += size_of(a, e.key);
-            es_buffer_printf(&x->intact_keys, "%s\n", e.key);
+            add_intact(x, a, place, &e);
         } else if (fault == -EACCES && x->out->places[place].is_former) {
             x->out->places[place].state = ES_PLACE_NOT_CHECKED;
         } else if (fault != ESDB_ENOTFOUND) {

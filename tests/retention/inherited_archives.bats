@@ -123,7 +123,10 @@ replace_original() {
     run -0 esdb-read a --with-archive --count
     assert_output 15
     assert_silent esdb-doctor -q --deep
+    esdb-verify -q
     rm cold/a/3-7.archive
+    run -5 esdb-verify -q
+    run -5 esdb-archive verify -q
     run -9 esdb-read a --with-archive --id 2.1
     run -9 esdb-read a --with-archive --count
     assert_output --partial cold/a/3-8.archive
