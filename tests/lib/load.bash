@@ -40,7 +40,6 @@ export LC_ALL=C.UTF-8 TZ=UTC
 unset ESDB_STORE NO_COLOR
 # Tests never read the configuration of the machine or of its user.
 unset ESDB_CONFIG ESDB_TIMEOUT ESDB_OUTPUT ESDB_COLOR ESDB_TRACE ESDB_TRACE_PARENT
-export ESDB_NO_WARN=volatile-archives # a tmpfs stands in for a disk
 export ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml XDG_CONFIG_HOME=/nonexistent
 export ESDB_MEMORY_WATCH=no # real memory pressure must not defer anything
 # Tests must not install into the user's own locations.
@@ -196,6 +195,7 @@ flip() {
 needs_root() {
     [ "$(id -u)" -eq 0 ] || skip 'needs root'
     chmod o+x "$BATS_RUN_TMPDIR" # so that other users can reach the files that they are given
+    export ESDB_NO_WARN=volatile-archives # these tests mount a tmpfs in place of a disk
 }
 
 # needs_built PART…: skips the test if the build left out one of these optional parts: esdb-raftd, esdb-httpd or esdb.so.
