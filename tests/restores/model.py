@@ -161,7 +161,8 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
             (losses.removed if was_there else losses.possible).add(event.stream)
         elif event.stream == STREAMS[0] and past.link_runs and was_removed is not Answer.YES:
             # The link does not read archives. Whether it had reached the event may not be known, since the record has only a bound.
-            is_missed = was_there and event.name not in copied and had_happened(past.link_runs[-1], past.end) is Answer.YES
+            was_in_log = was_there and was_removed is Answer.NO
+            is_missed = was_in_log and event.name not in copied and had_happened(past.link_runs[-1], past.end) is Answer.YES
             (losses.removed if is_missed else losses.possible).add(event.stream)
         elif place != OWN and was_removed is not Answer.YES:  # a restore cannot see whether that archive still exists
             losses.possible.add(event.stream)
