@@ -31,7 +31,7 @@ static const struct es_option read_options[] = {
     {0, "versions", "A..B", "only these versions of each stream, inclusive; A.., ..B, N", .actions = "read"},
     {'n', "limit", "N", "print at most N events", .actions = "read"},
     {'r', "reverse", NULL, "newest first", .actions = "read"},
-    {0, "count", NULL, "print the number of events only", .actions = "read"},
+    {0, "count", NULL, "print the number of events only", .actions = "read", .other_names = "-c"},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", .actions = "read"},
     {0},
 };
