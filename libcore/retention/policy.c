@@ -106,10 +106,12 @@ static int note_version(void *version, const struct esdb_event *e) {
 int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err) {
     const uint64_t next = s->last_version + 1;
     const bool has_erased = s->count < next - s->first_version;
+    /* The count includes the versions that a salvage has lost, since no record lists them. */
+    const bool may_have_lost = db->settings.features_optional & ES_OPTION_SALVAGED && !fmt_is_system(s->stream_id);
     *before = 0;
     if (keep > s->count)
         return 0;
-    if (keep == 0 || !has_erased) {
+    if (keep == 0 || !(has_erased || may_have_lost)) {
         *before = next - keep;
         return 0;
     }

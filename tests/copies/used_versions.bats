@@ -94,3 +94,10 @@ copies_outlive() {
     assert_equal "$(ids -S again --link l)" a1
     assert_equal "$(grep -rlaF '<a2>' again)" ''
 }
+
+@test "--salvage: a lost version is not among the events that a scavenge keeps" {
+    add a3
+    salvage_last
+    esdb-scavenge -q --no-require-snapshot --keep 2 a
+    assert_equal "$(ids a)" 'a1 a3'
+}
