@@ -328,9 +328,9 @@ parts_of() {
     wait "${node_pid[b]}" || true
     unset 'node_pid[b]'
     run tail -n 1 b.log
-    assert_output --partial 'installing a segment: Is a directory'
+    assert_output --partial 'installing a segment; this frame was not written: Is a directory'
     rmdir "b/log/$(basename "$third")"
-    esdb-verify -S b --repair
+    assert_not_exists b/poison
     start_node b
     wait_for 30 grep -q 'committed [1-9]' b.log
     wait_for 30 caught_up
