@@ -276,9 +276,10 @@ static int give_up_like_source(struct es_restored_archives *x, const struct es_a
     for (ES_EACH(es_archive_deletion, d, source->notes.deletions))
         if (rc == 0 && d->stream == name)
             rc = give_up(x, &absent, d->from, d->to, true, err);
-    /* The erasures that were not repeated. They were named as such. */
+    /* The erasures that were not repeated. They were named as such. A link notes its erased copies only when its archives
+     * leave them out, so those are in no location. */
     for (const struct es_version_range *r = es_tombstones_ranges(source->tombstones, stream, &count); count-- > 0; r++)
-        if (rc == 0 && f->kind == ES_AUDIT_MISSING)
+        if (rc == 0 && (f->kind == ES_AUDIT_MISSING || fmt_is_link_stream(stream)))
             rc = give_up(x, &absent, r->from, r->to, false, err);
     return rc;
 }

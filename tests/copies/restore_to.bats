@@ -404,3 +404,17 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     restore 0 --erasures other s
     assert_shows a 1
 }
+
+@test "a link's erased copy is not expected in the outside archives that were written later" {
+    add a 1
+    esdb-link create copies a --jq '{data}'
+    esdb-link run --once
+    esdb-scavenge -q --erase a-1
+    mark
+    add a 2 3 4
+    esdb-link run --once
+    add filler 1 2 3
+    remove --archive=far --keep 1 --link copies
+    esdb-backup restore -q --to "$point" s r || (($? == 9)) # the link has lost its checkpoint
+    esdb-archive verify -q -S r --archive=far
+}
