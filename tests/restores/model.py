@@ -120,7 +120,7 @@ class History:
         past.size_limits = {position: limit for position, limit in self.size_limits.items() if position < end}
         past.archive_policies = {position: policy for position, policy in self.archive_policies.items() if position < end}
         past.shared_places |= {place for e, place in self.archived.items() if place != OWN and self.removed[e].end > end}
-        past.link_may_be_stuck |= past.link_runs != self.link_runs
+        past.link_may_be_stuck |= past.link_runs != self.link_runs or any(run.end > end for run in past.link_runs)
         return past
 
 
