@@ -141,13 +141,17 @@ static void send_warnings(struct http_request *r) {
     }
 }
 
-static void note_no_events(struct http_request *r) {
+/* Returns whether a table has given no event, perhaps because curl -d has joined its lines. */
+static bool may_be_joined(const struct http_request *r) {
     const struct appending *a = r->state;
-    bool may_be_joined = a->framer.ingest.rows.count > 0 && !a->has_line_feed;
 
-    note_message(r, may_be_joined ? "no events in the body: it has a header and no line feed; curl -d removes line "
-                                    "feeds, --data-binary keeps them"
-                                  : "no events in the body");
+    return r->out.len == 0 && a->framer.ingest.rows.count > 0 && !a->has_line_feed;
+}
+
+static void note_no_events(struct http_request *r) {
+    note_message(r, may_be_joined(r) ? "no events in the body: it has a header and no line feed; curl -d removes line "
+                                       "feeds, --data-binary keeps them"
+                                     : "no events in the body");
 }
 
 static void report_invalid(struct http_request *r, uint64_t skipped) {
@@ -186,7 +190,7 @@ static void finish(struct http_request *r) {
     uint64_t skipped = f->skipped + f->rejected.skipped;
     bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
-    if (is_complete)
+    if (is_complete && !may_be_joined(r)) /* the advice for a lone row would mislead */
         es_framer_finish(f);
     if (!is_complete || skipped > 0) {
         report_invalid(r, skipped);
