@@ -307,7 +307,7 @@ imports() {
     for name in lines array; do
         command=(esdb-append -q -t Row --resume "$name" --finished --files "$name.json")
         run -8 "${command[@]}" "$name"
-        read -r -a advice < <(grep -o -E -e '--lines --content-type .*|--map metadata.*' <<<"$output")
+        read -r -a advice < <(grep -o -E -e '--json.*' <<<"$output")
         "${command[@]}" "${advice[@]}" "$name"
         assert_equal "$(esdb-read "$name" --jq .data.a | xargs)" '1 2'
         run -9 "${command[@]}" "${advice[@]}" elsewhere

@@ -266,7 +266,7 @@ $tool: try '$tool --help'"
         assert_message 2 "esdb-read: $1
 esdb-read: try 'esdb-read --help'"
     }
-    check 'unknown option -Z' -Z
+    check 'unknown option -Y' -Y
     check 'unknown option --bogus' --bogus=1
     check 'ambiguous option --li; use one of --link, --literal, --limit' --li
     check '-n needs an argument' --all -n

@@ -130,7 +130,7 @@ END
 }
 
 @test "the server offers every option, except those that stay with the client or are refused in the manual" {
-    local others='store|help|version|no-pager|threads|seed|seen|[a-z]*-file|exec|exec-loop|merge|finalize-only|memory|arg|argjson' tool action option
+    local others='store|help|version|no-pager|threads|seed|seen|[a-z]*-file|exec|exec-loop|merge|finalize-only|memory|arg|argjson|follow' tool action option
     local refused='system|with-archive|archive|no-archive|prometheus'
     start_server
     for tool in read: tail: fold: stream:list snapshot:list sub:list trace:chain stat:; do
