@@ -229,6 +229,7 @@ class Salvage(Step):
         world.counts['salvages'] += 1
         past = store.copy()
         past.events.remove(victim)
+        past.lost.add(victim)
         use_restored(world, past, source, set(past.visible()))
         # The new log has other checksums, so it needs new targets and cursor files.
         world.shell('rm -rf b0 b1 continuous copy cursor')

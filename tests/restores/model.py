@@ -61,6 +61,7 @@ class History:
     archive_policies: dict[int, tuple[str, str]] = dataclasses.field(default_factory=dict)  # likewise stream and place; '': withdrawn
     moves: dict[str, tuple[str, Span]] = dataclasses.field(default_factory=dict)  # where the archives of a former place are now
     expired: dict[Event, Span] = dataclasses.field(default_factory=dict)  # their archives were deleted
+    lost: set[Event] = dataclasses.field(default_factory=set)  # in a salvage; an archive that passes them gives them up
     expiry_end: int = 0  # the position after the newest list of expired archives; compaction removes the older lists
     disk: int = 0  # the step that chose the present place outside the store
     link_may_be_stuck: bool = False
@@ -166,5 +167,5 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
             (losses.removed if is_missed else losses.possible).add(event.stream)
         elif place != OWN and was_removed is not Answer.YES:  # a restore cannot see whether that archive still exists
             losses.possible.add(event.stream)
-    losses.possible.update(losses.removed, losses.erased)
+    losses.possible.update(losses.removed, losses.erased, (e.stream for e in past.lost if e.position < past.end))
     return losses
