@@ -217,6 +217,7 @@ class Inspect(Step):
 
     def apply(self, world: World) -> None:
         check_archives(world, 'daily use')
+        Mount(self.number).apply(world)  # the steps of a seed may end while the disk is away
         check_verifies(world, 'daily use')
         check_policies(world)
         count_merges_and_summaries(world)
