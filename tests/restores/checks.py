@@ -58,6 +58,9 @@ def compare(world: World, what: str, shown: Iterable[Event], wanted: set[Event],
 
 def check_ranges(world: World, what: str, option: str, whole: list[Event], status: int) -> None:
     """In both directions, a range gives its part of the whole read, in order. It lacks nothing unless the whole does."""
+    # A restore by time warns that outside archives may show these later events. They are not the store's, so no range owes them.
+    later = {e.position for e in whole if e not in world.store.events}
+    whole = [e for e in whole if e.position not in later]
     if not whole:
         return
     first, last = sorted(random.Random(world.store.end).choices(whole, k=2))
@@ -72,7 +75,7 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
             result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position')
             world.require(result, f'{what} and a range', 0, status)
             positions = [json.loads(line)['position'] for line in result.out.splitlines()]
-            if positions != [e.position for e in wanted]:
+            if [position for position in positions if position not in later] != [e.position for e in wanted]:
                 raise world.diverged(f'{what} and a range or in reverse gives other events',
                                      f'{positions} instead of {[e.position for e in wanted]}')
 
