@@ -319,7 +319,7 @@ alone_and_in_pairs() {
     mv policy 'new disk'
     run -2 esdb-archive relocate policy file:relative
     assert_output --partial "relocate: 'file:relative' is not a local directory"
-    esdb-archive relocate -q "file:$PWD/policy" "file://$PWD/new%20disk"
+    esdb-archive relocate -q "file:$PWD/policy" "file:$PWD/new%20disk"
     run -0 esdb-read --with-archive a --count
     assert_output 5
 }
