@@ -72,7 +72,7 @@ older_ones() {
 
 @test "a node of 1.0 is named as older, but not as a danger to archives" {
     with_b_of 1.0.0
-    "$REPO/tests/compat/released" 1.0.0 esdb-tar # b verifies the archives that it copies
+    needs_release 1.0.0 esdb-tar # b verifies the archives that it copies
     for node in a b; do
         run -0 esdb-stream set -S $node --archive "expiring-$node"
         assert_output ''

@@ -203,7 +203,7 @@ needs_root() {
 needs_built() {
     local part
     for part; do
-        [ -e "$BUILD_DIR/bin/$part" ] || [ -e "$BUILD_DIR/$part" ] || skip "the build left out $part"
+        [ -e "$BUILD_DIR/bin/$part" ] || [ -e "$BUILD_DIR/$part" ] || [ -e "$BUILD_DIR/libexec/esdb/$part" ] || skip "the build left out $part"
     done
 }
 
