@@ -202,7 +202,8 @@ class Restore(Step):
             result = world.run(*before, '--to', str(event.epoch_us), *after, shown=f'{shlex.join(before)} --to "${event.name}" {shlex.join(after)}')
         advice = re.search(r'positions ([0-9]+) to ([0-9]+)', result.err)
         # A time can also lead into the removed positions that follow its event, since their times are lost.
-        if result.status == 4 and advice and last < int(advice[2]) and (int(advice[1]) <= last or self.to == 'time'):
+        reach = next((e.position for e in history.visible() if e.position > last), history.end) if self.to == 'time' else last
+        if result.status == 4 and advice and last < int(advice[2]) and int(advice[1]) <= reach:
             last = int(advice[2]) if last >= int(advice[1]) else int(advice[1]) - 1
             result = world.run(*before, '--to', f'pos:{last}', *after)
         return result, last + 1

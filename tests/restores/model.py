@@ -167,5 +167,7 @@ def losses_of(past: History, shown: set[Event]) -> Losses:
             (losses.removed if is_missed else losses.possible).add(event.stream)
         elif place != OWN and was_removed is not Answer.YES:  # a restore cannot see whether that archive still exists
             losses.possible.add(event.stream)
-    losses.possible.update(losses.removed, losses.erased, (e.stream for e in past.lost if e.position < past.end))
+    oldest = {e.stream: e.version for e in sorted(shown, reverse=True)}
+    passed = {e.stream for e in past.lost if e.position < past.end and e.version <= oldest.get(e.stream, e.version)}
+    losses.possible.update(losses.removed, losses.erased, passed)
     return losses

@@ -217,7 +217,9 @@ class Inspect(Step):
 
     def apply(self, world: World) -> None:
         check_archives(world, 'daily use')
-        Mount(self.number).apply(world)  # the steps of a seed may end while the disk is away
+        if world.is_away:  # the steps of a seed may end like this
+            world.require(world.ask('esdb-verify', '-q', 's'), 'while a disk is away, esdb-verify', 0, 6)
+            Mount(self.number).apply(world)
         check_verifies(world, 'daily use')
         check_policies(world)
         count_merges_and_summaries(world)
@@ -350,6 +352,13 @@ def truncates_erased(store: History, before: History | None, unread: set[Event])
     return any(e.stream in truncated and store.is_erased(e) and all(e.version < kept.version for kept in store.visible(e.stream)) for e in unread)
 
 
+def restates_removal(store: History, before: History | None) -> bool:
+    """Whether a second restore may have recorded a removal of an earlier one again, with a bound beyond the reader's position."""
+    if before is None or before.incarnation in (0, store.incarnation):
+        return False
+    return any(e.stream in FOLLOWED for e in before.removed)
+
+
 @dataclasses.dataclass(frozen=True)
 class Tail(Step):
     """A reader with a cursor file. It gets status 9 once for removed events, and every time for another history."""
@@ -374,9 +383,7 @@ class Tail(Step):
             removed = unread & store.removed.keys()
             if before and result.status != 9 and any(not store.is_erased(e) for e in removed):
                 world.complain('a cursor file silently skips removed events', names(removed))
-            # A second restore may record a removal of the first one again, with a bound that lies beyond the reader's position.
-            is_restored_again = before is not None and before.incarnation not in (0, store.incarnation)
-            if result.status == 9 and not removed and not is_restored_again and not truncates_erased(store, before, unread):
+            if result.status == 9 and not removed and not restates_removal(store, before) and not truncates_erased(store, before, unread):
                 world.complain('a reader with a cursor file is told of a loss, but has missed nothing', result)
         elif skipped := unread & set(store.visible()) - set(got):
             world.complain(f'a cursor file of another history skips events, with status {result.status}', names(skipped))
