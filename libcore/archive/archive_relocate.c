@@ -15,7 +15,8 @@ struct relocation {
     const struct es_archive_place *recorded; /* the old place; NULL: the store has no record of it */
     esdb_archive *target;
     struct es_evidence arrived, elsewhere;
-    const char *unchecked; /* a third place that may have versions which were not found */
+    struct es_evidence *sought; /* the one of these that is being gathered */
+    const char *unchecked;      /* a third place that may have versions which were not found */
 };
 
 static bool leaves_store(const struct relocation *r) {
@@ -49,19 +50,11 @@ static bool may_have_left(const struct relocation *r, const struct es_archive_ga
     return r->recorded ? es_archive_gap_may_be_in(gap, r->recorded) : leaves_store(r);
 }
 
-static int want_in_target(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+static int want_if_moved(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     struct relocation *r = context;
     (void)err;
     if (may_have_left(r, gap))
-        es_evidence_want(&r->arrived, r->db, &gap->versions);
-    return 0;
-}
-
-static int want_elsewhere(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
-    struct relocation *r = context;
-    (void)err;
-    if (may_have_left(r, gap))
-        es_evidence_want(&r->elsewhere, r->db, &gap->versions);
+        es_evidence_want(r->sought, r->db, &gap->versions);
     return 0;
 }
 
@@ -90,13 +83,15 @@ static int fail_if_missing(void *context, const struct es_archive_gap *gap, stru
 /* The log does not say which outside place got an archive, so what has not arrived may always have been in a third one. */
 static int verify(struct relocation *r, struct esdb_error *err) {
     const struct es_coverage nothing = {0};
-    int rc = es_coverage_each_gap(&nothing, &r->rules, UINT64_MAX, want_in_target, r, err);
+    r->sought = &r->arrived;
+    int rc = es_coverage_each_gap(&nothing, &r->rules, UINT64_MAX, want_if_moved, r, err);
     if (rc == 0)
         rc = es_evidence_gather(&r->arrived, r->target, NULL, err);
     if (rc == 0)
         rc = es_pass_on(err, r->arrived.fault.code, &r->arrived.fault);
+    r->sought = &r->elsewhere;
     if (rc == 0)
-        rc = es_coverage_each_gap(&r->arrived.verified, &r->rules, UINT64_MAX, want_elsewhere, r, err);
+        rc = es_coverage_each_gap(&r->arrived.verified, &r->rules, UINT64_MAX, want_if_moved, r, err);
     if (rc == 0)
         rc = es_evidence_gather_elsewhere(&r->elsewhere, r->db, r->from, r->to, err);
     if (rc == 0)
