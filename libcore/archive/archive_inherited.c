@@ -8,7 +8,6 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
-#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/bookmark.h"
@@ -59,6 +58,10 @@ static bool precedes_restore(esdb *db, uint64_t position) {
 
 /* ---- locations ---- */
 
+bool es_archive_policy_is_inherited(esdb *db, const struct es_archive_policy *p) {
+    return p->directory && (db->settings.backup || p->stays_inherited || precedes_restore(db, p->position));
+}
+
 static bool leads_to(const struct es_archive_policy *p, const char *place) {
     char *now = p->directory ? es_archive_canonical(p->directory) : NULL;
     const bool is_same = now ? strcmp(now, place) == 0 : p->directory != NULL; /* without memory, it may */
@@ -73,7 +76,7 @@ static const struct es_archive_policy *find_inherited(esdb *db, const struct es_
     for (ES_EACH(es_archive_policy, p, all->in_force)) {
         if (!leads_to(p, place))
             continue;
-        if (!db->settings.backup && !precedes_restore(db, p->position))
+        if (!es_archive_policy_is_inherited(db, p))
             return NULL;
         if (!first)
             first = p;
@@ -157,7 +160,8 @@ bool es_archive_may_leave(esdb *db, const char *where) {
     struct es_archive_notes notes;
     (void)es_archive_notes_load(db, &notes, NULL);
     const struct es_archive_place *p = es_archive_place_find(&notes, where);
-    const bool is_older = p && precedes_restore(db, p->position);
+    /* `since` is 0 after a move out of the store's own folder, which the original does not share. */
+    const bool is_older = p && precedes_restore(db, p->since > 0 ? p->since : p->position);
     es_archive_notes_release(&notes);
     return is_older && !es_archive_is_by_policy(db, where);
 }

@@ -89,7 +89,8 @@ int es_archives_reach(esdb *db, esdb_archive **chain, struct esdb_error *err) {
     return es_archive_open_directory(db, NULL, ESDB_APPEND, chain, &own, err);
 }
 
-static int append_directory(esdb *db, struct esdb_text pattern, const char *path, struct esdb_error *err) {
+static int append_directory(esdb *db, struct esdb_text pattern, const char *path, bool stays_inherited,
+                            struct esdb_error *err) {
     esdb_archive *chain = NULL, *a;
     if (!fmt_utf8_valid(path, strlen(path), NULL))
         return es_fail(err, ESDB_EUSAGE, "the path of the archive directory is not valid UTF-8");
@@ -97,21 +98,30 @@ static int append_directory(esdb *db, struct esdb_text pattern, const char *path
     esdb_archive_close(chain);
     if (rc == 0)
         es_known_place_remember_disk(db, path);
-    return rc < 0 ? rc : es_archive_policy_record(db, pattern, path, err);
+    return rc < 0 ? rc : es_archive_policy_record(db, pattern, path, stays_inherited, err);
 }
 
-int es_archive_policy_set(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
+static int set_policy(esdb *db, struct esdb_text pattern, const char *directory, bool stays_inherited,
+                      struct esdb_error *err) {
     if (!directory)
-        return es_archive_policy_record(db, pattern, NULL, err);
+        return es_archive_policy_record(db, pattern, NULL, false, err);
     char *own = es_archive_own_place(db), *path = es_archive_canonical(directory);
     int rc;
     if (!own || !path)
         rc = es_fail(err, -ENOMEM, "%s", directory);
     else if (strcmp(own, path) == 0) /* it has another path on each node, and in each copy */
-        rc = es_archive_policy_record(db, pattern, NULL, err);
+        rc = es_archive_policy_record(db, pattern, NULL, false, err);
     else
-        rc = append_directory(db, pattern, path, err);
+        rc = append_directory(db, pattern, path, stays_inherited, err);
     free(own);
     free(path);
     return rc;
+}
+
+int es_archive_policy_set(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
+    return set_policy(db, pattern, directory, false, err);
+}
+
+int es_archive_policy_move(esdb *db, const struct es_archive_policy *p, const char *directory, struct esdb_error *err) {
+    return set_policy(db, p->pattern, directory, es_archive_policy_is_inherited(db, p), err);
 }

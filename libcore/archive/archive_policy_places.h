@@ -9,6 +9,9 @@
 /* Records a policy. The directory may be relative, or NULL for the store's own folder. Fails if it could not be used. */
 int es_archive_policy_set(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err);
 
+/* Gives a policy the directory to which its archives were moved. An inherited policy stays so, since the original may use that too. */
+int es_archive_policy_move(esdb *db, const struct es_archive_policy *p, const char *directory, struct esdb_error *err);
+
 /* Opens a directory that only the log names (NULL: the store's own folder), if it passes es_archive_check_directory(). With
  * ESDB_APPEND, it must not be inherited either. */
 int es_archive_open_checked(esdb *db, const char *directory, unsigned flags, esdb_archive **out,

@@ -146,7 +146,7 @@ static int relocate(struct relocation *r, struct esdb_error *err) {
         rc = es_archive_record_move(&r->rules, r->recorded, r->target, &r->arrived.verified, err);
     for (ES_EACH(es_archive_policy, p, r->policies.in_force))
         if (rc == 0 && names_old_place(r, p))
-            rc = es_archive_policy_set(r->db, p->pattern, r->to, err);
+            rc = es_archive_policy_move(r->db, p, r->to, err);
     return rc == 0 ? leave(r, err) : rc;
 }
 

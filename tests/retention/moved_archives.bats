@@ -327,3 +327,24 @@ night() {
     assert_output --partial 'a/0-3.archive: is missing'
     assert_output --partial 'b/0-3.archive: is missing'
 }
+
+@test "a restored copy that is told of a move still leaves the archives to its original" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    esdb-backup -q ./backup
+    mv -T old new
+    esdb-archive relocate old new
+    for copy in rehearsal replacement; do
+        esdb-backup -q restore backup "$copy"
+        assert_silent esdb-archive relocate -S "$copy" old new
+        assert_equal "$(esdb-read -S "$copy" a --with-archive --count)" 5
+        run -3 esdb-archive delete -S "$copy" --before 2200-01-01 a
+        assert_output --partial "--archive=$here/new"
+    done
+    esdb-stream set -S rehearsal --archive a
+    esdb-archive delete -S rehearsal --lost --archive=new
+    assert_exists new/a/0-3.archive
+    esdb-stream set -S replacement --archive=new a
+    assert_silent esdb-archive delete -q -S replacement --before 2200-01-01 a
+    assert_not_exists new/a/0-3.archive
+}

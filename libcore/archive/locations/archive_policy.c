@@ -21,6 +21,7 @@
 
 #define TYPE "$archive-policy"
 #define ARCHIVE "archive"
+#define INHERITED "inherited"
 
 int es_archive_check_directory(const esdb *db, const char *directory, struct esdb_error *err) {
     struct stat st;
@@ -44,7 +45,8 @@ int es_archive_check_directory(const esdb *db, const char *directory, struct esd
 
 /* ---- writing ---- */
 
-static int append(esdb *db, struct esdb_text pattern, bool archives, const char *directory, struct esdb_error *err) {
+static int append(esdb *db, struct esdb_text pattern, bool archives, const char *directory, bool stays_inherited,
+                  struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
     struct es_buffer data = {0};
     if (pattern.len == 0 || pattern.len > FMT_STREAM_ID_MAX)
@@ -57,24 +59,29 @@ static int append(esdb *db, struct esdb_text pattern, bool archives, const char 
         es_put_string(&data, ARCHIVE, directory);
     else
         es_put_bool(&data, ARCHIVE, archives);
+    if (stays_inherited)
+        es_put_bool(&data, INHERITED, true);
     return es_append_record(db, fmt_name_join(name, FMT_POLICY_PREFIX, pattern), FMT_TEXT(TYPE), &data,
                             ESDB_USE_RESERVE, err);
 }
 
-int es_archive_policy_record(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err) {
-    return append(db, pattern, true, directory, err);
+int es_archive_policy_record(esdb *db, struct esdb_text pattern, const char *directory, bool stays_inherited,
+                             struct esdb_error *err) {
+    return append(db, pattern, true, directory, stays_inherited, err);
 }
 
 int es_archive_policy_withdraw(esdb *db, struct esdb_text pattern, struct esdb_error *err) {
-    return append(db, pattern, false, NULL, err);
+    return append(db, pattern, false, NULL, false, err);
 }
 
 /* ---- reading ---- */
 
 /* A record that cannot be understood stays in force, so that it keeps the events. Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_policies *all, const struct esdb_event *e) {
-    const struct esdb_text value = fmt_json_get(e->binary ? FMT_TEXT("{}") : e->data, ARCHIVE);
-    struct es_archive_policy p = {.pattern = fmt_name_after(e->stream_id, FMT_POLICY_PREFIX), .position = e->position};
+    const struct esdb_text data = e->binary ? FMT_TEXT("{}") : e->data, value = fmt_json_get(data, ARCHIVE);
+    struct es_archive_policy p = {.pattern = fmt_name_after(e->stream_id, FMT_POLICY_PREFIX),
+                                  .position = e->position,
+                                  .stays_inherited = fmt_text_is(fmt_json_get(data, INHERITED), "true")};
     if (fmt_text_is(value, "false"))
         return 0;
     if (es_pool_keep(&all->texts, &p.pattern) < 0)

@@ -12,6 +12,7 @@ struct es_archive_policy {
     struct esdb_text pattern;
     const char *directory; /* not checked yet; NULL: the store's own folder; "": the record cannot be understood */
     uint64_t position;     /* of the record */
+    bool stays_inherited;  /* it replaces an inherited policy whose directory was moved (archive_inherited.h) */
 };
 
 /* All zero: none. */
@@ -21,7 +22,8 @@ struct es_archive_policies {
 };
 
 /* Records a policy without checking its directory, which is absolute, or NULL for the store's own folder. */
-int es_archive_policy_record(esdb *db, struct esdb_text pattern, const char *directory, struct esdb_error *err);
+int es_archive_policy_record(esdb *db, struct esdb_text pattern, const char *directory, bool stays_inherited,
+                             struct esdb_error *err);
 int es_archive_policy_withdraw(esdb *db, struct esdb_text pattern, struct esdb_error *err);
 
 /* The caller releases *out in any case. */
