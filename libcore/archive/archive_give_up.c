@@ -11,6 +11,7 @@
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
+#include "libcore/files/known_place.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
 
@@ -129,15 +130,23 @@ static int stop_at_first(void *context, const char *key, struct esdb_text stream
     return ESDB_END;
 }
 
-/* No erasure would reach the archives that remain in a place that was given up. */
-static int check_lost(esdb *db, const char *place, struct esdb_error *err) {
+/* Returns 1 if a place has archives of the store, 0 if it has none or was removed, or the error that hides its contents. */
+static int has_archives(esdb *db, const char *place) {
     esdb_archive *a;
-    if (esdb_archive_open(db, place, ESDB_READ, &a, NULL) < 0)
-        return 0;
-    const bool has_archives = esdb_archive_list(a, NULL, stop_at_first, NULL, NULL) == ESDB_END;
-    esdb_archive_close(a);
-    if (!has_archives)
-        return 0;
+    int rc = esdb_archive_open(db, place, ESDB_READ, &a, NULL);
+    if (rc == 0) {
+        rc = esdb_archive_list(a, NULL, stop_at_first, NULL, NULL);
+        esdb_archive_close(a);
+    }
+    if (rc == ESDB_END)
+        return 1;
+    if (rc < 0 && rc != ESDB_ENOTFOUND)
+        return rc;
+    return place[0] == '/' ? es_known_place_check_mounted(db, place, "its archives", NULL) : 0;
+}
+
+/* For a place that still has archives: no erasure would reach them once it is given up. */
+static int check_may_leave(esdb *db, const char *place, struct esdb_error *err) {
     if (!es_archive_may_leave(db, place))
         return es_fail(err, ESDB_ECONFLICT, "%s: is not lost, since it still has archives of this store", place);
     es_warn(ES_WARN_INCOMPLETE_ERASURE,
@@ -192,7 +201,11 @@ static int give_up_recorded(esdb *db, const struct es_audit_request *request, co
     const int awaited = is_awaited(db, NULL, place, err);
     if (awaited < 0)
         return awaited;
-    int rc = strcmp(place, now) == 0 ? check_lost(db, place, err) : es_archive_note_move(db, place, now, err);
+    int rc = 0;
+    if (strcmp(place, now) != 0)
+        rc = es_archive_note_move(db, place, now, err);
+    else if (has_archives(db, place) == 1)
+        rc = check_may_leave(db, place, err);
     if (rc == 0)
         rc = note_moves(db, request, place, err);
     if (rc == 0)
@@ -208,9 +221,15 @@ int es_archive_leave_place(esdb *db, const char *place, bool leads_to_successor,
     const int awaited = is_awaited(db, NULL, place, err);
     if (awaited < 0)
         return awaited;
-    int rc = leads_to_successor ? 0 : check_lost(db, place, err);
+    const int found = leads_to_successor ? 0 : has_archives(db, place);
+    int rc = found == 1 ? check_may_leave(db, place, err) : 0;
     if (rc == 0)
         rc = es_archive_append_lost_place(db, place, err);
+    if (rc == 0 && found < 0)
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "%s: is not mounted or cannot be read; if it still has archives, delete them yourself, because "
+                "erasures no longer search it",
+                place);
     if (rc == 0 && awaited)
         es_warn(ES_WARN_INCOMPLETE_ERASURE,
                 "%s: an erasure had yet to search these archives; repeat it in their new location", place);

@@ -21,7 +21,7 @@ int es_archive_note_move(esdb *db, const char *from, const char *to, struct esdb
 const struct es_archive_place *es_archive_place_leading_to(const struct es_archive_notes *notes, const char *place);
 
 /* Gives up a recorded place whose archives were moved, but none of their versions. ESDB_ECONFLICT: it still has archives,
- * and is not just a symbolic link to their new place. */
+ * and is not just a symbolic link to their new place. A warning says if that cannot be told. */
 int es_archive_leave_place(esdb *db, const char *place, bool leads_to_successor, struct esdb_error *err);
 
 /* ---- archive_relocate.c ---- */

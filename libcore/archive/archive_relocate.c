@@ -75,8 +75,8 @@ static int fail_if_missing(void *context, const struct es_archive_gap *gap, stru
     if (r->unchecked)
         return 0;
     return es_fail(err, ESDB_ECORRUPT,
-                   "%s: lacks this store's archive %s, so nothing was changed; copy it there, or give it up with "
-                   "esdb-archive delete --lost",
+                   "%s: lacks this store's archive %s, so nothing was changed; put it at exactly that path there, or, "
+                   "if no copy is left, give it up with esdb-archive delete --lost",
                    r->to, gap->versions.key);
 }
 

@@ -348,3 +348,25 @@ night() {
     assert_silent esdb-archive delete -q -S replacement --before 2200-01-01 a
     assert_not_exists new/a/0-3.archive
 }
+
+@test "relocate warns if it forgets an old location that it cannot list" {
+    [ "$(id -u)" != 0 ] || skip 'root can list any directory'
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    cp -a old/. new
+    chmod 0 old
+    run esdb-archive relocate old new
+    chmod 700 old
+    assert_success
+    assert_output --regexp 'old: .*erasures no longer search it \[incomplete-erasure\]'
+}
+
+@test "relocate warns if it forgets an old disk that is not mounted" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=disk a
+    night a
+    cp -a disk/a new
+    umount disk
+    run -0 esdb-archive relocate disk new
+    assert_output --regexp 'disk: .*erasures no longer search it \[incomplete-erasure\]'
+}
