@@ -35,6 +35,7 @@ struct auditor {
     struct es_coverage intact;
     struct es_coverage found; /* also has the versions of unreadable files */
     struct es_coverage on_other_nodes;
+    bool has_doubted; /* doubt_verified_place() warns only once */
     bool is_second_look;
     uint64_t files_read, bytes_read;
 };
@@ -357,6 +358,19 @@ static const char *find_unseen_place(const struct auditor *x, const struct es_ar
     return NULL;
 }
 
+/* Whoever verifies a single place may go on to copy it over its backup, and must not take it for complete. */
+static void doubt_verified_place(struct auditor *x, const struct es_archive_gap *gap, const char *unseen) {
+    if (!x->request->verified || x->request->verified->set)
+        return;
+    for (ES_EACH(es_archive_place, p, x->rules.notes.places)) {
+        if (x->has_doubted || !find_place(x->out, p->where)->is_verified || !es_archive_gap_may_be_in(gap, p))
+            continue;
+        es_caution(ES_WARN_MISSING_ARCHIVES, "%s: is missing from %s, unless it is in %s, which was not checked",
+                   gap->versions.key, p->where, unseen);
+        x->has_doubted = true;
+    }
+}
+
 static int stop_if_missing(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     (void)err;
     return find_unseen_place(context, gap) ? 0 : ESDB_END;
@@ -372,6 +386,8 @@ static int report_gap(void *context, const struct es_archive_gap *gap, struct es
         return add_finding(x, ES_AUDIT_ON_OTHER_NODE, e->key, 0, &why, err);
     }
     if (unseen) {
+        if (find_place(x->out, unseen)->state != ES_PLACE_CHECKED)
+            doubt_verified_place(x, gap, unseen);
         es_fail(&why, ESDB_EINCOMPLETE, "%s: was not seen, and may be in %s", e->key, unseen);
         return add_finding(x, ES_AUDIT_UNSEEN, e->key, 0, &why, err);
     }

@@ -370,3 +370,20 @@ night() {
     run -0 esdb-archive relocate disk new
     assert_output --regexp 'disk: .*erasures no longer search it \[incomplete-erasure\]'
 }
+
+@test "the guide's copy of archives keeps a lost one while a former directory is away, and skips lost+found" {
+    eval "$(sed -n '/^copy_archives() {/,/^}/{s/cold/new/g; p}' "$REPO/docs/operating/archives.md")"
+    esdb-stream set --max-count 1 --archive=old '*'
+    night a
+    esdb-stream set --archive=new '*'
+    night a b
+    mv old away
+    mkdir new/lost+found
+    assert_silent copy_archives
+    assert_not_exists mirror/lost+found
+    rm new/a/4-8.archive
+    assert_silent esdb-archive verify -q --archive new
+    run -9 copy_archives
+    assert_output --partial "a/4-8.archive: is missing from $here/new, unless it is in $here/old"
+    assert_exists mirror/a/4-8.archive
+}
