@@ -65,6 +65,7 @@ class Disturbance:
 class Scavenge(Disturbance):
     name = 'scavenge'
     tells = {9}
+    options = ()  # for esdb-scavenge
 
     def strike(self, read, unread, consumers):
         before = self.world.selected()
@@ -76,7 +77,7 @@ class Scavenge(Disturbance):
 
     def scavenge(self):
         self.world.run('esdb-scavenge', '-q', '--keep', str(self.world.rng.randint(0, 1)), '--no-require-snapshot',
-                       '--ignore-subscriptions', '--', self.world.victim)
+                       '--ignore-subscriptions', *self.options, '--', self.world.victim)
 
 
 class ScavengeBySize(Scavenge):
@@ -151,7 +152,23 @@ class ExpireArchives(Scavenge):
 
     def scavenge(self):
         super().scavenge()
-        self.world.run('esdb-archive', 'delete', '-q', '--before', '2200-01-01', '--', self.world.victim)
+        if not self.world.run('esdb-archive', 'delete', '--before', '2200-01-01', '--', self.world.victim).stdout:
+            raise Broken('no archive has expired')
+
+
+class RelocateArchives(Scavenge):
+    """The archives leave the store. Later rounds would look for them there."""
+    name = 'relocate archives'
+    options = ['--archive']
+    is_slow = is_last = True
+
+    def strike(self, read: list[str], unread: list[str], consumers: list) -> None:
+        world = self.world
+        super().strike(read, unread, consumers)
+        world.run('mv', f'{world.store}/archive', 'moved')
+        world.run('esdb-archive', 'relocate', f'{world.store}/archive', 'moved')
+        if not set(self.removed) <= set(world.read('--with-archive', '--', world.victim)):
+            raise Broken('a read does not find the moved archives')
 
 
 class EraseArchived(Scavenge):
@@ -640,4 +657,4 @@ ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchiv
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
-       RevokedToken, NameTaken, ExpireArchives]
+       RevokedToken, NameTaken, ExpireArchives, RelocateArchives]
