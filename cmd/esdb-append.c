@@ -14,6 +14,7 @@
 #include "cmd/append/delivered_input.h"
 #include "cmd/append/event_options.h"
 #include "cmd/config/addresses.h"
+#include "cmd/options/long_running.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
 #include "libcore/import/mapping.h"
@@ -326,6 +327,16 @@ static int open_store(const struct parsed *p, esdb **out) {
     return 0;
 }
 
+/* A command of a subscription waits like the subscription, because its failures would park the event. */
+static void choose_waits(const struct parsed *p) {
+    if (p->request.has_timeout || cmd_has("commands") || cmd_has("dry-run"))
+        return;
+    if (cmd_has("follow") || fmt_text(getenv("ESDB_SUBSCRIPTION")).len > 0)
+        cmd_wait_long();
+    else if (!p->event.given && !cmd_has("files"))
+        cmd_wait_long_for_pipe();
+}
+
 static int append_to_store(struct parsed *p) {
     esdb *db;
     int status = open_store(p, &db);
@@ -353,6 +364,7 @@ int main(int argc, char **argv) {
         return cmd_finish(cmd_print_cursor(&args));
     esdb_import_options_init(&p.request.import);
     parse(&p, &args);
+    choose_waits(&p);
     status = append_to_store(&p);
     free(p.expectations);
     es_append_release(&p.request);

@@ -1,6 +1,7 @@
 /* esdb-tail: prints the newest events, then every new one as it is appended. */
 #include <stdio.h>
 
+#include "cmd/options/long_running.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
@@ -224,7 +225,10 @@ int main(int argc, char **argv) {
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
-    es_audience()->follows = cmd_has("strict") || !(t.until_end || t.o.consume.once);
+    es_audience()->follows = cmd_has("strict") || cmd_tail_follows(&t);
+    if (cmd_tail_follows(&t) &&
+        !cmd_client_variable("MAY_MOVE")) /* such a client would rather begin at another address */
+        cmd_wait_long();
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
     if (t.executes && cmd_output_given())
@@ -234,6 +238,8 @@ int main(int argc, char **argv) {
     if (!cmd_store_is_remote() && (status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
     t.db = db;
+    if (db && cmd_tail_follows(&t))
+        esdb_set_lock_timeout(db, cmd_first_timeout_ms());
     if (db)
         cmd_watch_memory();
     cmd_catch_signals();

@@ -18,6 +18,7 @@
 #include "cmd/append/receipts.h"
 #include "cmd/append/reused_source.h"
 #include "cmd/common/cmd.h"
+#include "cmd/options/long_running.h"
 #include "format/system_streams.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
@@ -239,7 +240,8 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
     const char *s = events == 1 ? "" : "s";
 
     if (skipped > 0)
-        cmd_message("%llu event%s written, %llu bad event%s skipped", events, s, skipped, skipped == 1 ? "" : "s");
+        cmd_message("%llu event%s written%s, %llu bad event%s skipped", events, s,
+                    is_unknown(rc) ? " and perhaps more" : "", skipped, skipped == 1 ? "" : "s");
     else if (r->is_unsorted && !o->system)
         say_unsorted(o, events, lines);
     else if (o->atomic || events == 0)
@@ -265,6 +267,20 @@ static void say_written(const struct run *r, const struct esdb_import_result *re
     else
         cmd_message("%llu event%s written, up to line %llu; continue with line %llu%s", events, s, lines, lines + 1,
                     r->continuing_needs);
+}
+
+/* Unlike a file, a pipe does not give the same lines to the next run. With --resume, its writer is expected to repeat them. */
+static void say_dropped(const struct run *r, const struct esdb_import_result *result, int rc) {
+    const char *unless = is_unknown(rc) ? ", unless they were stored" : "";
+
+    if (r->a->event.at || result->found == 0 || r->a->import.resume || !cmd_input_is_pipe())
+        return;
+    if (result->lines > 0)
+        cmd_message("the lines after line %" PRIu64 " that were read from the pipe are dropped%s", result->lines,
+                    unless);
+    else
+        cmd_message("the %slines that were read from the pipe are dropped%s", result->events > 0 ? "other " : "",
+                    unless);
 }
 
 /* Returns whether a version is expected of the input's only stream, without its name. */
@@ -328,6 +344,8 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
         cmd_message("receipts are lost, but %" PRIu64 " event%s written: the last one at position %" PRIu64
                     ", from line %" PRIu64 " of the input",
                     result->events, result->events == 1 ? " is" : "s are", result->last_position, result->lines);
+    if (rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN)
+        say_dropped(r, result, rc);
     if (rc == ESDB_EINCOMPLETE && es_audience_check(es_audience(), NULL) != 0)
         cmd_message("nothing was written");
     else if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0) ||

@@ -156,7 +156,7 @@ static void explain_too_large(struct esdb_error *why, const esdb_batch *b) {
 static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "append", .store = cmd_address()->text};
     bool by_id = flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE), may_repeat = by_id || es_remote_may_repeat(b);
-    struct cmd_attempts attempts = {.retry_ms = wait_ms};
+    struct cmd_attempts attempts = {.retry_ms = wait_ms, .began_ms = es_monotonic_ms()};
     struct esdb_error why, unknown = {0};
     int rc;
 
@@ -168,7 +168,7 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
             explain_unknown(&why, may_repeat);
         if (rc == ESDB_EUNKNOWN)
             unknown = why;
-    } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts));
+    } while (may_pass(rc) && (rc != ESDB_EUNKNOWN || may_repeat) && cmd_try_again(&attempts, &why));
     if (rc != 0 && connection.is_too_large)
         explain_too_large(&why, b);
     if (rc == 0 && out->count > 0) {
@@ -219,7 +219,7 @@ static bool is_metadata(struct esdb_text answer) {
 }
 
 int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *metadata, struct esdb_error *err) {
-    struct cmd_attempts attempts = {.retry_ms = wait_ms};
+    struct cmd_attempts attempts = {.retry_ms = wait_ms, .began_ms = es_monotonic_ms()};
     struct esdb_error why;
     int rc;
 
@@ -232,7 +232,7 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
         es_buffer_release(&target);
         if (rc == 0 && !is_metadata(sv_packets_rest(&connection.body)))
             rc = cmd_remote_incomplete(&why);
-    } while (may_pass(rc) && cmd_try_again(&attempts));
+    } while (may_pass(rc) && cmd_try_again(&attempts, &why));
     *metadata = sv_packets_rest(&connection.body);
     if (rc != 0)
         return pass_error(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &why, err);

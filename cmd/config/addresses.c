@@ -141,7 +141,14 @@ static bool return_to_overtaken(void) {
     return false;
 }
 
-bool cmd_try_again(struct cmd_attempts *a) {
+static bool waits_longer(const struct cmd_attempts *a, uint64_t now, const struct esdb_error *why) {
+    const struct es_wait wait = {a->began_ms ? a->began_ms : a->first_ms, a->retry_ms};
+
+    return now - wait.began_ms >= wait.timeout_ms &&
+           es_wait_longer(&wait, "%s", why->code != 0 ? why->text : "no server is available");
+}
+
+bool cmd_try_again(struct cmd_attempts *a, const struct esdb_error *why) {
     uint64_t now = es_monotonic_ms(), rounds = ++a->failures / count;
 
     if (a->failures == 1)
@@ -149,11 +156,11 @@ bool cmd_try_again(struct cmd_attempts *a) {
     addresses[current].is_identified = false;
     if (cmd_stopped)
         return false;
-    a->is_over = a->is_over || is_time_up(a, now - a->first_ms);
+    a->is_over = a->is_over || (!waits_longer(a, now, why) && is_time_up(a, now - a->first_ms));
     if (a->is_over)
         return return_to_overtaken();
     if (a->failures % count == 0) {
-        uint64_t left = a->retry_ms - (now - a->first_ms);
+        uint64_t spent_ms = now - a->first_ms, left = spent_ms < a->retry_ms ? a->retry_ms - spent_ms : UINT64_MAX;
         int pause_ms = PAUSE_FIRST_MS << (rounds - 1 < PAUSE_DOUBLINGS ? rounds - 1 : PAUSE_DOUBLINGS);
 
         cmd_notify_alive(&pause_ms);

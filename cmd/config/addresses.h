@@ -3,9 +3,10 @@
 #define CMD_CONFIG_ADDRESSES_H
 
 #include "cmd/process/process.h"
+#include "libcore/base/long_wait.h"
 
 #define CMD_ADDRESSES_MAX 32
-#define CMD_RETRY_MS 5000 /* how long to try again after a failure, unless --timeout says otherwise */
+#define CMD_RETRY_MS ES_USUAL_WAIT_MS /* how long to try again after a failure, unless --timeout says otherwise */
 
 struct cmd_address {
     char *text;          /* as it was given */
@@ -46,6 +47,7 @@ void cmd_address_note_use(void); /* the one in use has shown or changed somethin
 /* Set retry_ms, and zero the rest. */
 struct cmd_attempts {
     uint64_t retry_ms; /* from the first failure on; UINT64_MAX: unlimited */
+    uint64_t began_ms; /* may be set if the first attempt can take long; a long wait counts from then */
     uint64_t first_ms;
     unsigned failures;
     bool is_over;      /* time is up, and only addresses that were cut short get another attempt */
@@ -57,7 +59,7 @@ struct cmd_attempts {
 bool cmd_prefers_next_address(const struct cmd_attempts *a, bool needs_leader);
 
 /* Call after a failure. Moves to the next address, and pauses once all have failed. False: each was tried to the end and
- * time is up, or a signal has come. */
-bool cmd_try_again(struct cmd_attempts *a);
+ * time is up, or a signal has come. `why` is the failure, for the notice of a long wait. */
+bool cmd_try_again(struct cmd_attempts *a, const struct esdb_error *why);
 
 #endif

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cmd/link/link_actions.h"
+#include "cmd/options/long_running.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/notify.h"
 
@@ -36,6 +37,10 @@ int cmd_link_run(esdb *db, const struct link_request *r) {
     for (int i = 0; i < r->count; i++)
         names[i] = fmt_text(r->names[i]);
     es_audience()->follows = true;
+    if (!r->once) {
+        cmd_wait_long();
+        esdb_set_lock_timeout(db, cmd_first_timeout_ms());
+    }
     cmd_watch_memory();
     cmd_catch_signals();
     status = cmd_report(esdb_links_run(db, &o, &err), &err);

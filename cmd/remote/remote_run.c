@@ -390,7 +390,7 @@ static int run_to_end(struct cmd_run *r, struct esdb_text input, bool changes) {
     bool needs_leader = changes || cmd_wants_consistency();
     int rc = 0;
 
-    for (bool again = true; again; again = again && !r->has_output && cmd_try_again(&attempts)) {
+    for (bool again = true; again; again = again && !r->has_output && cmd_try_again(&attempts, &r->err)) {
         r->at_once = cmd_prefers_next_address(&attempts, needs_leader);
         rc = run_with_input(r, input);
         attempts.declines += r->was_declined;

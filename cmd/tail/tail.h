@@ -39,7 +39,13 @@ struct tail {
     uint64_t demand;  /* events that --pull may still print */
 
     struct es_follower *follower; /* borrowed, once it delivers */
+    bool has_parked;              /* in this or an earlier delivery of the process */
 };
+
+/* Returns whether the tool waits for new events. */
+static inline bool cmd_tail_follows(const struct tail *t) {
+    return !t->until_end && !t->o.consume.once;
+}
 
 /* ---- the options of --exec (exec_options.c) ---- */
 
@@ -125,5 +131,14 @@ int cmd_lease_keep(void *tail, const esdb_subscription *held, struct esdb_error 
 uint64_t cmd_lease_until(void);
 /* Stops keeping the lease. Returns `status`, or 6 after a message if the lease was lost. */
 int cmd_lease_end(const struct tail *t, int status);
+
+/* Returns whether the delivery stops only because the lease has run out, and may begin again. */
+bool cmd_lease_has_lapsed(void);
+
+/* Replaces cmd_lease_end() in that case, and withdraws the request to stop. False: a signal has come meanwhile. */
+bool cmd_lease_begin_again(const struct tail *t);
+
+/* Call before an event is printed, and when all output is written. Exits if output is pending at the end of the lease. */
+void cmd_lease_note_output(bool is_pending);
 
 #endif

@@ -56,8 +56,10 @@ static void take_packet(struct caller *c, struct sv_packet *p) {
     }
 }
 
-/* Takes the packets that have come; with `waits`, at least up to the answer. */
+/* Takes the packets that have come; with `waits`, at least up to the answer. If that is overdue, the served tool is in a long
+ * wait, which only a signal of its own ends. */
 static void receive(struct caller *c, bool waits) {
+    const uint64_t due_ms = es_monotonic_ms() + ES_USUAL_WAIT_MS;
     struct sv_packet p;
     int rc;
 
@@ -68,6 +70,8 @@ static void receive(struct caller *c, bool waits) {
             c->over = rc;
         else if (c->has_answer)
             return;
+        else if (cmd_stopped && es_monotonic_ms() >= due_ms)
+            c->over = cmd_run_stop(c->run);
 }
 
 static void send_calls(struct caller *c) {

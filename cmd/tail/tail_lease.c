@@ -1,6 +1,9 @@
-/* tail_lease.c: ends the tool in time if the lease of its subscription cannot be renewed (subscription/lease_keeper.h), or if the process
+/* tail_lease.c: ends the delivery in time if the lease of its subscription cannot be renewed (subscription/lease_keeper.h), or if the process
  * was suspended for too long. A timer first stops the delivery, as SIGTERM does; a process that is still blocked in printing
- * shortly before the lease ends is terminated by _exit(). */
+ * shortly before the lease ends is terminated by _exit().
+ *
+ * A lease also runs out when the cluster merely has no leader for a while. A follower then stops in the same way, but begins again
+ * at its checkpoint, which makes it wait for the cluster. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,24 +16,33 @@
 #include "libcore/base/error.h"
 #include "libcore/subscription/lease_keeper.h"
 
-static struct es_lease_keeper keeper = {.soft_ms = UINT64_MAX, .hard_ms = UINT64_MAX};
+static struct es_lease_keeper keeper;
 static timer_t timer;
 static bool is_kept;
-static atomic_bool prints;
+static bool may_begin_again;
+static atomic_bool prints; /* events may be on their way to standard output */
 static char last_words[400];
 
-static void on_alarm(int signal) {
-    uint64_t now = es_boottime_ms();
-    int kept = errno;
-
-    if (keeper.is_taken || now >= keeper.soft_ms) {
-        keeper.is_over = true;
-        cmd_stopped = signal;
-    }
-    if (prints && now >= keeper.hard_ms) {
+static void exit_if_too_late_to_print(void) {
+    if (prints && es_boottime_ms() >= keeper.hard_ms) {
         (void)!write(STDERR_FILENO, last_words, strlen(last_words));
         _exit(ES_EXIT_UNAVAILABLE);
     }
+}
+
+/* Leaves a signal from the user in place, whenever it comes. */
+static bool replace_stop_signal(sig_atomic_t from, sig_atomic_t to) {
+    return __atomic_compare_exchange_n(&cmd_stopped, &from, to, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+}
+
+static void on_alarm(int signal) {
+    int kept = errno;
+
+    if (keeper.is_taken || es_boottime_ms() >= keeper.soft_ms) {
+        keeper.is_over = true;
+        replace_stop_signal(0, signal);
+    }
+    exit_if_too_late_to_print();
     errno = kept;
 }
 
@@ -52,8 +64,10 @@ int cmd_lease_keep(void *tail, const esdb_subscription *held, struct esdb_error 
     const struct tail *t = tail;
 
     snprintf(last_words, sizeof last_words, "esdb-tail: %.300s: the lease could not be renewed\n", t->name);
-    prints = !t->executes;
-    keeper.changed = set_alarm;
+    /* --lease is a time-out that the user chose. A limit and the answers on standard input belong to one delivery. */
+    may_begin_again = cmd_tail_follows(t) && !cmd_has("lease") && t->o.limit == 0 && !t->acks_by_stdin && !t->pull;
+    prints = !t->executes && !may_begin_again;
+    keeper = (struct es_lease_keeper){.changed = set_alarm, .soft_ms = UINT64_MAX, .hard_ms = UINT64_MAX};
     sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
     if (timer_create(CLOCK_BOOTTIME, &(struct sigevent){.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGALRM}, &timer))
         return es_fail(err, -errno, "cannot keep a lease");
@@ -75,11 +89,38 @@ uint64_t cmd_lease_until(void) {
     return es_monotonic_ms() + (keeper.is_taken || hard_ms <= now ? 0 : hard_ms - now);
 }
 
+void cmd_lease_note_output(bool is_pending) {
+    if (!may_begin_again)
+        return;
+    prints = is_pending;
+    if (keeper.is_over)
+        exit_if_too_late_to_print();
+}
+
+bool cmd_lease_has_lapsed(void) {
+    return may_begin_again && cmd_stopped == SIGALRM && !keeper.is_taken;
+}
+
+static void stop_keeping(void) {
+    es_lease_keeper_stop(&keeper);
+    timer_delete(timer);
+    is_kept = false;
+}
+
+bool cmd_lease_begin_again(const struct tail *t) {
+    stop_keeping();
+    if (!replace_stop_signal(SIGALRM, 0))
+        return false;
+    if (cmd_is_served()) /* its client connects again */
+        cmd_served_decline("the lease has run out");
+    cmd_message("%s: the lease has run out; continuing at the checkpoint when the cluster is available", t->name);
+    return true;
+}
+
 int cmd_lease_end(const struct tail *t, int status) {
     if (!is_kept)
         return status;
-    es_lease_keeper_stop(&keeper);
-    timer_delete(timer);
+    stop_keeping();
     if (!keeper.is_over || status == ES_EXIT_UNAVAILABLE)
         return status;
     cmd_message("%s: %s", t->name,

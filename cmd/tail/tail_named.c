@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/options/long_running.h"
 #include "cmd/output/transform.h"
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
@@ -23,7 +24,7 @@ static int report(int rc, const struct esdb_error *err) {
 /* ---- the service manager ---- */
 
 static void notify_alive(struct tail *t, int *timeout_ms) {
-    if (cmd_stopped && !t->is_stopping) {
+    if (cmd_stopped && !t->is_stopping && !cmd_lease_has_lapsed()) {
         cmd_notify("STOPPING=1");
         t->is_stopping = true;
     }
@@ -59,7 +60,10 @@ static void stand_by(void *context, int *timeout_ms) {
 
 static int write_printed(struct tail *t) {
     t->printed = 0;
-    return cmd_print_written() == 0 ? 0 : ES_NOT_WRITTEN;
+    if (cmd_print_written() != 0)
+        return ES_NOT_WRITTEN;
+    cmd_lease_note_output(false);
+    return 0;
 }
 
 static int park_failed(void *context, const struct es_jq_failed_event *failed) {
@@ -82,6 +86,7 @@ static int print(void *context, const struct esdb_event *e) {
     struct cmd_out *out = cmd_stdout();
     struct tail *t = context;
 
+    cmd_lease_note_output(true);
     cmd_tail_announce_event(t, e->position);
     cmd_tail_print_event(out, e);
     if (t->o.has_queue_max && ++t->printed >= t->o.queue.max)
@@ -162,14 +167,17 @@ static int follow(struct tail *t, struct es_follower *f) {
     outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_send_history(t->db, 0);
+    if (cmd_tail_follows(t) && cmd_client_variable("MAY_MOVE"))
+        cmd_wait_long();
     prepare_to_move(t, es_follower_state(f).sub);
 
     int status = deliver(t, f);
     struct es_follower_state end = es_follower_state(f);
 
-    if (status == 0 && (end.parked > 0 || end.has_stopped))
+    t->has_parked |= end.parked > 0;
+    if (status == 0 && (t->has_parked || end.has_stopped))
         status = ES_EXIT_EVENTS_FAILED;
-    if (!t->is_stopping)
+    if (!t->is_stopping && !cmd_lease_has_lapsed())
         cmd_notify("STOPPING=1");
 
     int of_select = cmd_report_select(end.cursor);
@@ -270,6 +278,39 @@ static bool stays_stopped(void) {
     return wanted && strcmp(wanted, "1") == 0;
 }
 
+/* Returns whether a delivery with this exit status may have ended only for the lack of a cluster. */
+static bool may_continue(const struct es_follower *f, int status) {
+    if (es_follower_state(f).has_stopped)
+        return false;
+    return status == 0 || status == ES_EXIT_UNAVAILABLE || status == ES_EXIT_UNKNOWN || status == ES_EXIT_EVENTS_FAILED;
+}
+
+/* Sets the exit status. Returns whether to begin again, because the lease has run out. */
+static bool hold_and_follow(esdb *db, struct tail *t, int *status) {
+    struct es_follower *f = es_follower_open(db, &t->o);
+    bool again = false;
+
+    if (!f) {
+        *status = cmd_report(-ENOMEM, NULL);
+        return false;
+    }
+
+    struct es_follower_state opened = es_follower_state(f);
+
+    if (opened.failure != 0)
+        *status = explain(db, t, &opened);
+    else if (opened.has_stopped)
+        *status = ES_EXIT_EVENTS_FAILED;
+    else
+        *status = opened.cursor ? follow(t, f) : 0;
+    if (cmd_lease_has_lapsed() && may_continue(f, *status))
+        again = cmd_lease_begin_again(t);
+    else
+        *status = cmd_lease_end(t, *status);
+    es_follower_close(f);
+    return again;
+}
+
 int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_bookmark sent;
     bool was_sent = false;
@@ -295,21 +336,9 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     t->o.command.stop_before = cmd_lease_until;
     if (!t->o.consume.group)
         t->o.given_up = cmd_lease_given_up();
-
-    struct es_follower *f = es_follower_open(db, &t->o);
-
-    if (!f)
-        return cmd_report(-ENOMEM, NULL);
-
-    struct es_follower_state opened = es_follower_state(f);
-
-    if (opened.failure != 0)
-        status = explain(db, t, &opened);
-    else if (opened.has_stopped)
-        status = ES_EXIT_EVENTS_FAILED;
-    else if (opened.cursor)
-        status = follow(t, f);
-    status = cmd_lease_end(t, status);
-    es_follower_close(f);
+    while (hold_and_follow(db, t, &status)) {
+        t->o.consume.query = NULL; /* the subscription is neither created nor changed a second time */
+        t->o.consume.change = false;
+    }
     return status;
 }

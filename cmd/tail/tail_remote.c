@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/options/config_options.h"
+#include "cmd/options/long_running.h"
 #include "cmd/output/cloudevents.h"
 #include "cmd/process/notify.h"
 #include "cmd/select/consistency.h"
@@ -51,8 +53,7 @@ static void release_held(struct following *f) {
 }
 
 static void renew_attempts(struct following *f) {
-    f->attempts =
-        (struct cmd_attempts){.retry_ms = f->t->o.consume.once || f->t->until_end ? CMD_RETRY_MS : UINT64_MAX};
+    f->attempts = (struct cmd_attempts){.retry_ms = cmd_tail_follows(f->t) ? UINT64_MAX : CMD_RETRY_MS};
 }
 
 static void establish(struct following *f) {
@@ -105,6 +106,7 @@ static int begin(struct following *f) {
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "STAY_STOPPED", f->is_established ? NULL : getenv("ESDB_STAY_STOPPED"));
+    cmd_add_variable(&request, "TIMEOUT", cmd_configured_timeout());
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
     f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
@@ -189,10 +191,11 @@ static int conclude(struct following *f, int rc) {
 }
 
 int cmd_tail_remote(struct tail *t) {
-    struct following f = {.t = t,
-                          .attempts = {.retry_ms = CMD_RETRY_MS},
-                          .can_continue = true,
-                          .passes_input = t->acks_by_stdin || t->pull};
+    struct following f = {
+        .t = t,
+        .attempts = {.retry_ms = cmd_tail_follows(t) ? (uint64_t)cmd_first_timeout_ms() : CMD_RETRY_MS},
+        .can_continue = true,
+        .passes_input = t->acks_by_stdin || t->pull};
     int rc, status = t->executes ? es_follower_check_command(&t->o) : 0;
 
     if (status != 0 ||
@@ -205,7 +208,7 @@ int cmd_tail_remote(struct tail *t) {
             cmd_message("%s; reconnecting", f.run.err.text);
         f.is_interrupted = f.is_established;
         f.attempts.declines += f.run.was_declined;
-        if (!cmd_try_again(&f.attempts))
+        if (!cmd_try_again(&f.attempts, &f.run.err))
             break;
     }
     status = conclude(&f, rc);

@@ -9,6 +9,7 @@
 #include "libcore/append/append.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
+#include "libcore/base/long_wait.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
@@ -19,9 +20,13 @@
 #define GRACE_MS 2000     /* the daemon's own time-out comes first, and reports the reason */
 #define GIVE_UP_MS 250    /* without an answer, until the node is checked; also between checks */
 #define SAY_MS 500        /* likewise: most elections are over by then */
+#define EARLY_MS 500      /* a leader, or a client of a busy daemon, may give up this long before the time-out */
+#define SLICE_MS 100      /* of a long wait */
 
 /* One append or question, with all its attempts. */
 struct call {
+    struct es_wait wait;
+    bool is_long; /* the time-out was extended: the deadline then applies only to sending */
     uint64_t deadline;
     bool asks; /* a question */
     enum es_patience patience;
@@ -34,7 +39,9 @@ static void schedule_check(struct call *c) {
 }
 
 static void begin_call(struct call *c, int timeout_ms, bool asks, enum es_patience patience) {
-    c->deadline = es_monotonic_ms() + (uint64_t)timeout_ms;
+    c->wait = (struct es_wait){es_monotonic_ms(), (uint64_t)timeout_ms};
+    c->is_long = false;
+    c->deadline = c->wait.began_ms + c->wait.timeout_ms;
     c->asks = asks;
     c->patience = patience;
     c->trouble.code = 0;
@@ -44,6 +51,47 @@ static void begin_call(struct call *c, int timeout_ms, bool asks, enum es_patien
 static void say_why(const esdb *db, struct call *c, const char *why) {
     es_notice("%s: %s; waiting", db->path, why);
     c->patience = ES_WAITS;
+}
+
+/* ---- long waits ---- */
+
+static bool waits_longer(const esdb *db, const struct call *c) {
+    return es_wait_longer(&c->wait, "%s: the cluster has not answered yet", db->path);
+}
+
+/* Returns whether a call that has ended with rc gets another attempt. Nothing is sent until the node has its daemon and its leader,
+ * so that a signal during an outage leaves no new doubt about the outcome. */
+static bool extend(esdb *db, struct call *c, int rc) {
+    bool has_timed_out = c->is_long || es_monotonic_ms() + EARLY_MS >= c->deadline;
+    if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUNKNOWN) || !has_timed_out || c->patience == ES_GIVES_UP)
+        return false;
+    do {
+        if (!waits_longer(db, c) || es_check_directory(db, NULL) < 0)
+            return false;
+        es_sleep_ms(SLICE_MS);
+    } while (es_check_node(db, ES_NODE_LONG_SILENCE_MS, NULL) < 0);
+    c->is_long = true;
+    c->patience = ES_WAITS;
+    c->deadline = es_monotonic_ms() + c->wait.timeout_ms;
+    return true;
+}
+
+/* Returns the time-out for the daemon. In a long wait it gets all the remaining time, because a slow cluster might never finish an
+ * attempt of the usual length. */
+static uint32_t time_left_ms(const struct call *c, uint64_t now) {
+    if (c->is_long)
+        return (uint32_t)es_long_wait_left_ms(&c->wait);
+    return (uint32_t)(c->deadline > now ? c->deadline - now : 0);
+}
+
+/* As es_receive_some(). Renews the deadline for the rest of the answer. */
+static ssize_t receive_in_long_wait(const esdb *db, struct call *c, void *at, size_t room) {
+    ssize_t n;
+    do {
+        n = es_receive_some(db->daemon, at, room, es_monotonic_ms() + SLICE_MS);
+    } while (n == -ETIMEDOUT && waits_longer(db, c));
+    c->deadline = es_monotonic_ms() + (n > 0 ? c->wait.timeout_ms : 0);
+    return n;
 }
 
 /* ---- the connection ---- */
@@ -103,6 +151,8 @@ static int send_request(esdb *db, const struct es_buffer *request, struct call *
 
 /* Waits for the beginning of the answer, until `latest`, and checks the node meanwhile. As es_receive_some(). */
 static ssize_t receive_first(esdb *db, struct call *c, void *at, size_t room, uint64_t latest) {
+    if (c->is_long)
+        return receive_in_long_wait(db, c, at, room);
     while (c->patience != ES_WAITS && c->check_at < c->deadline) {
         ssize_t n = es_receive_some(db->daemon, at, room, c->check_at);
         if (n != -ETIMEDOUT)
@@ -133,8 +183,8 @@ static int lost(esdb *db, const struct call *c, int code, struct esdb_error *err
 
 static int receive_answer(esdb *db, uint64_t number, struct es_buffer *answer, struct call *c, struct esdb_error *err) {
     unsigned char first[ANSWER_FIRST];
+    ssize_t n = receive_first(db, c, first, sizeof first, c->deadline + GRACE_MS);
     uint64_t deadline = c->deadline + GRACE_MS;
-    ssize_t n = receive_first(db, c, first, sizeof first, deadline);
     size_t got = n > 0 ? (size_t)n : 0;
     int rc = n < 0 ? (int)n : 0;
     if (rc == 0 && got < ES_WIRE_HEAD) {
@@ -193,35 +243,35 @@ static int refuse_unchecked(const esdb *db, int rc, struct esdb_error *why) {
                    db->path);
 }
 
-/* Sends the batch to the daemon. If the daemon goes away before it answers, repeats the request to it or its successor:
+/* Sends the batch to the daemon. Repeats the request if the daemon goes away before it answers, and in a long wait:
  * because of their ids, events are written only once. */
 int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     const unsigned by_id = ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE;
     struct es_append_request r = {.flags = flags & (by_id | ESDB_USE_RESERVE), .ends_segment = flags & ES_ENDS_SEGMENT};
     struct call c;
     begin_call(&c, db->lock_timeout_ms, false, db->patience);
-    uint64_t deadline = c.deadline, now = deadline - (uint64_t)db->lock_timeout_ms;
     struct esdb_error unknown = {0};
     unsigned pause_ms = RETRY_MS;
-    for (;;) {
+    for (uint64_t now = c.wait.began_ms;; now = es_monotonic_ms()) {
         struct esdb_error why = {0};
         bool gone = false, repeated = unknown.code != 0;
-        r.timeout_ms = (uint32_t)(deadline > now ? deadline - now : 0);
+        r.timeout_ms = time_left_ms(&c, now);
         int rc = refuse_unchecked(db, try_once(db, &r, b, &c, &gone, out, &why), &why);
-        bool again = rc == ES_WIRE_BUSY && busy_again(db, deadline, &pause_ms);
-        now = es_monotonic_ms();
-        if (again)
+        if (rc == ES_WIRE_BUSY && busy_again(db, c.deadline, &pause_ms))
             continue;
         if (rc == ES_WIRE_BUSY)
             rc = why.code = ESDB_EUNAVAILABLE;
-        if (gone && now < deadline && c.patience != ES_GIVES_UP) {
-            if (!repeated)
+        if ((gone && es_monotonic_ms() < c.deadline && c.patience != ES_GIVES_UP) || extend(db, &c, rc)) {
+            if (rc == ESDB_EUNKNOWN && !repeated) {
                 unknown = why;
-            r.flags |= flags & by_id ? 0 : ESDB_IDEMPOTENT;
+                r.flags |= flags & by_id ? 0 : ESDB_IDEMPOTENT;
+            }
             es_sleep_ms(RETRY_MS);
             continue;
         }
-        if (rc == ESDB_EUNAVAILABLE && repeated) { /* not written by this attempt, but maybe by an earlier one */
+        /* Ids from the input need not be unique, so the repetition may be refused for them alone. */
+        bool is_refusal_in_doubt = rc < 0 && c.is_long && b->keeps && !(flags & by_id);
+        if (repeated && (rc == ESDB_EUNAVAILABLE || is_refusal_in_doubt)) { /* an earlier attempt may have written it */
             rc = ESDB_EUNKNOWN;
             why = unknown;
         }
@@ -246,8 +296,8 @@ static int ask_once(esdb *db, const char *question, struct call *c, uint64_t gra
     es_buffer_release(&request);
     if (rc < 0)
         return rc;
+    ssize_t got = receive_first(db, c, head, sizeof head, c->deadline + grace);
     uint64_t deadline = c->deadline + grace;
-    ssize_t got = receive_first(db, c, head, sizeof head, deadline);
     rc = got < 0 ? (int)got : es_receive_all(db->daemon, head + got, sizeof head - (size_t)got, deadline);
     size_t size = rc == 0 ? es_wire_size(head, ES_WIRE_TEXT) : 0;
     char *text = size >= sizeof head + 4 ? malloc(size - sizeof head - 4 + 1) : NULL;
@@ -304,12 +354,16 @@ int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
         int rc = es_check_stands_alone(db, err);
         return rc < 0 ? rc : es_horizon_settle(db, timeout_ms, err);
     }
-    snprintf(question, sizeof question, "confirm %d", timeout_ms);
     begin_call(&c, timeout_ms, true, db->patience);
-    int rc = ask(db, question, &c, GRACE_MS, &answer, err);
-    if (rc == 0)
-        free(answer);
-    return rc;
+    for (;; timeout_ms = (int)es_long_wait_left_ms(&c.wait)) {
+        struct esdb_error why = {0};
+        snprintf(question, sizeof question, "confirm %d", timeout_ms);
+        int rc = ask(db, question, &c, GRACE_MS, &answer, &why);
+        if (rc == 0)
+            free(answer);
+        if (!extend(db, &c, rc))
+            return es_pass_on(err, rc, &why);
+    }
 }
 
 /* ---- a node without its daemon or its leader ---- */

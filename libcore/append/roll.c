@@ -4,6 +4,7 @@
 
 #include "libcore/append/append.h"
 #include "libcore/append/remote.h"
+#include "libcore/base/long_wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/seams.h"
@@ -136,11 +137,12 @@ static int roll_now(esdb *db, struct es_tail *tail, struct esdb_error *err) {
 }
 
 int es_await_visible(esdb *db, uint64_t index, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
+    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
     struct es_horizon visible = {0};
     int rc;
     while ((rc = es_horizon(db, &visible, err)) == 0 && visible.index < index) {
-        if (es_monotonic_ms() > deadline)
+        if (es_monotonic_ms() - wait.began_ms > wait.timeout_ms &&
+            !es_wait_longer(&wait, "%s: this node is behind the leader", db->path))
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind the leader; try again", db->path);
         es_sleep_ms(POLL_MS);
     }

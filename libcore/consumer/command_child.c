@@ -422,7 +422,23 @@ static void serve(struct es_commands *s, struct es_worker *w) {
         reap(s, w);
 }
 
+/* While this process waits for the store, children get no input and their answers are not read. That time does not count against
+ * their attempts. */
+static void discount_absence(struct es_commands *s) {
+    enum { ABSENCE_MIN_MS = 50 /* more than the ordinary work between two polls */ };
+    uint64_t now = es_monotonic_ms(), absent_ms = now - s->attended_ms;
+
+    for (uint32_t i = 0; i < s->o->workers && absent_ms >= ABSENCE_MIN_MS; i++) {
+        struct es_worker *w = &s->worker[i];
+
+        w->began_ms = w->began_ms < s->attended_ms ? w->began_ms + absent_ms : now;
+    }
+    s->attended_ms = now;
+}
+
 void es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
+    discount_absence(s);
+
     uint64_t until = s->wake_ms < until_ms ? s->wake_ms : until_ms;
     nfds_t count = gather_fds(s, &until);
     struct timespec t;
@@ -430,10 +446,12 @@ void es_children_poll(struct es_commands *s, uint64_t until_ms, int extra) {
 
     add_fd(s, &count, extra, POLLIN);
     n = ppoll(s->fds, count, wait_time(&t, until), &s->poll_mask);
+    s->attended_ms = es_monotonic_ms();
     for (uint32_t i = 0; i < s->o->workers && (n > 0 || somebody_ended); i++)
         if (s->worker[i].pid != 0)
             serve(s, &s->worker[i]);
     somebody_ended = 0;
+    discount_absence(s);
     for (uint32_t i = 0; i < s->o->workers; i++)
         if (due_ms(s, &s->worker[i]) != ES_NEVER && due_ms(s, &s->worker[i]) <= es_monotonic_ms())
             push_on(s, &s->worker[i]);

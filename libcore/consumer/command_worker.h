@@ -80,6 +80,7 @@ struct es_commands {
     uint64_t batches;              /* number of failed batches */
     uint64_t answers;              /* total number */
     uint64_t erasures;             /* es_pull_count_erasures(), before the lines that wait were read */
+    uint64_t attended_ms;          /* when the children were last attended to */
     uint64_t wake_ms;              /* when to try again to give events */
     struct es_worker *worker;      /* o->workers; owned */
     struct pollfd *fds;            /* owned */

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "libcore/base/long_wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
@@ -87,9 +88,16 @@ static int unknown(esdb *db, const char *why, struct esdb_error *err) {
                    db->path, why);
 }
 
+static bool is_time_up(const esdb *db, const struct es_wait *wait) {
+    uint64_t waited_ms = es_monotonic_ms() - wait->began_ms;
+    if (waited_ms < wait->timeout_ms || es_wait_longer(wait, "%s: another process is still syncing the log", db->path))
+        return false;
+    return waited_ms > wait->timeout_ms * TIMEOUTS;
+}
+
 int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *err) {
     assert(!db->holds_sync);
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms * TIMEOUTS;
+    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
     for (;;) {
         int rc = 0;
         if (!es_head_valid(db)) {
@@ -105,7 +113,7 @@ int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *
         uint64_t synced = 0;
         if (es_word_get(&db->head->synced, &synced) && synced >= index && es_head_generation(db) == generation)
             return 0;
-        if (es_monotonic_ms() > deadline)
+        if (is_time_up(db, &wait))
             return unknown(db, "the disk did not confirm in time", err);
         rc = es_try_lock_sync(db);
         if (rc == 0) {

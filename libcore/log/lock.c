@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "libcore/base/long_wait.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
@@ -42,13 +43,16 @@ static int wait_for(esdb *db, uint64_t byte, _Atomic uint32_t *wake, _Atomic uin
     int rc = es_try_lock(db->lock, byte);
     bool next = rc == -EAGAIN && waiters && atomic_fetch_add(waiters, 1) == 0;
     bool waits = rc == -EAGAIN;
-    uint64_t deadline = waits ? es_monotonic_ms() + (uint64_t)db->lock_timeout_ms : 0;
+    const struct es_wait wait = {waits ? es_monotonic_ms() : 0, (uint64_t)db->lock_timeout_ms};
+    uint64_t deadline = wait.began_ms + wait.timeout_ms;
     uint64_t look = 0;
     int alone = 0;
     while (rc == -EAGAIN && !(moot && moot(db))) {
         uint64_t now = es_monotonic_ms();
         if (now >= look && (alone = es_check_stands_alone(db, err)) < 0)
             break; /* the daemon of a replicated store holds it permanently */
+        if (now >= deadline && es_wait_longer(&wait, "%s: %s", db->path, what))
+            deadline = now + LOCK_SLICE_MS;
         if (now >= deadline)
             break;
         if (now >= look)
@@ -66,7 +70,7 @@ static int wait_for(esdb *db, uint64_t byte, _Atomic uint32_t *wake, _Atomic uin
         return -ECANCELED;
     if (rc == -EAGAIN)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s, held by another process for %d ms; nothing was written",
-                       db->path, what, db->lock_timeout_ms);
+                       db->path, what, (int)(deadline - wait.began_ms));
     return rc < 0 ? es_fail(err, rc, "%s/lock", db->path) : 0;
 }
 

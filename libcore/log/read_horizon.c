@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/base/long_wait.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
@@ -255,8 +256,14 @@ static int help_to_commit(esdb *db, struct esdb_error *err) {
     return rc;
 }
 
+static bool is_time_up(const esdb *db, const struct es_wait *wait) {
+    return es_monotonic_ms() - wait->began_ms >= wait->timeout_ms &&
+           !es_wait_longer(wait, "%s: its newest events are not durable yet", db->path);
+}
+
 int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)timeout_ms, newest = 0;
+    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)timeout_ms};
+    uint64_t newest = 0;
     struct es_horizon v;
     int rc = es_horizon(db, &v, err);
     if (rc < 0)
@@ -266,7 +273,7 @@ int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
     else
         rc = scan_for_newest(db, &newest, err);
     for (unsigned tries = 0; rc == 0 && v.index < newest; tries++) {
-        if (tries > 0 && es_monotonic_ms() >= deadline)
+        if (tries > 0 && is_time_up(db, &wait))
             return es_fail(err, ESDB_EUNAVAILABLE,
                            "%s: a writer has left events that are not durable yet; they appear with the next append%s",
                            db->path, es_writable(db) ? "" : ", or when a user who may write reads with --consistent");
@@ -282,7 +289,8 @@ int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
 }
 
 int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms, newest;
+    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
+    uint64_t newest;
     for (;;) {
         int rc = es_horizon(db, out, err);
         if (rc == 0)
@@ -295,7 +303,7 @@ int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
         rc = es_check_poison(db, err);
         if (rc < 0)
             return rc;
-        if (es_monotonic_ms() >= deadline)
+        if (is_time_up(db, &wait))
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: its newest events are not known to be durable", db->path);
         es_sleep_ms(POLL_MS);
     }

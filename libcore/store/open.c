@@ -8,6 +8,7 @@
 #include "format/limits.h"
 #include "libcore/append/remote_healing.h"
 #include "libcore/append/request_file.h"
+#include "libcore/base/long_wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"
@@ -20,8 +21,6 @@
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
-
-#define LOCK_TIMEOUT_MS 5000
 
 /* New files get the directory's owner and group; its mode determines who else may read or write them. */
 int es_learn_owner(esdb *db, struct esdb_error *err) {
@@ -46,7 +45,7 @@ esdb *es_new_handle(const char *path, unsigned flags) {
     if (!db)
         return NULL;
     db->flags = flags;
-    db->lock_timeout_ms = LOCK_TIMEOUT_MS;
+    db->lock_timeout_ms = ES_USUAL_WAIT_MS;
     db->dir = db->log = db->tables = db->lock = db->head_fd = db->daemon = -1;
     db->active.fd = db->live.fd = -1;
     db->path = strdup(path);

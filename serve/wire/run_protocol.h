@@ -22,6 +22,7 @@ enum sv_run_request {
  *   CONFIRM      the client has changed its address, so the node must prove that it is up to date
  *   AT_ONCE      the client would rather try another address than wait for this node's daemon or leader: RUN_DECLINED
  *   MAY_MOVE     likewise for esdb-tail, once it follows
+ *   TIMEOUT      the client's configured time-out, which limits the waits of esdb-tail
  *   CLAIM        the last RUN_CLAIM: the client takes no more events from that run, so its lease need not expire first
  *   FILES        the operands that are files on the client, between line feeds
  *   HAS_HEADER   an earlier run has printed the header of --output csv or tsv

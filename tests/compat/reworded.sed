@@ -74,3 +74,5 @@ s/accept \(the warning that ends with [^,]*\), and do not [a-z]* it/silence \1/
 s/\t\t--output\tFORMAT\t/\t-o\t--output\tFORMAT\t/
 /^option\tesdb-read\t/s/\t\t--count\t/\t-c\t--count\t/
 /^option\tesdb-tail\t/s/\t-f\t\t\tignored, for compatibility .*/\t-f\t--follow\t\twait for new events; this is the default/
+# Imports that run for long wait longer.
+/^option\tesdb-append\t/s/a lock, or for a cluster's majority; default 5s/a lock or a cluster; default 5s, but 10min with --follow or an open pipe/

@@ -250,3 +250,12 @@ is_caught_up() {
         assert_equal "$status" 9
     done
 }
+
+@test "an import that skips bad events does not deny those whose outcome is unknown" {
+    start_server
+    proxy 502
+    run_split esdb-append -S "$PROXY" --timeout 100ms -q --on-error skip s < <(printf 'bad\n{"event_type":"A"}\n')
+    assert_failure 10
+    assert_equal "$(tail -n 2 <<<"$stderr")" 'esdb-append: the lines that were read from the pipe are dropped, unless they were stored
+esdb-append: 0 events written and perhaps more, 1 bad event skipped'
+}

@@ -1,0 +1,22 @@
+/* long_running.h: how a tool declares that it runs for long, and so waits for long (libcore/base/long_wait.h). */
+#ifndef CMD_OPTIONS_LONG_RUNNING_H
+#define CMD_OPTIONS_LONG_RUNNING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* From now on, waits last ten minutes, or as long as the environment or the configuration says. While the calling thread waits, it
+ * feeds the watchdog of the service manager. */
+void cmd_wait_long(void);
+
+/* Returns the time-out that such a tool gives to its store: the usual one, unless a shorter one is configured. */
+int cmd_first_timeout_ms(void);
+
+/* Waits last ten minutes if standard input still has a writer when the usual time-out is over. They continue to do so after that
+ * writer has left, because its lines are still to be stored. */
+void cmd_wait_long_for_pipe(void);
+
+/* A socket counts too, since some programs start their children with one. */
+bool cmd_input_is_pipe(void);
+
+#endif
