@@ -176,7 +176,7 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
     if (!c->group->cap && (rc = es_consumer_write_out(c)) != 0)
         return rc;
     rc = es_queue_save(c, p->sub, number_of(c, p), position, &p->more, flags | (lazy ? ESDB_SAVE_LAZY : 0));
-    if (is_lost(rc)) {
+    if (is_lost(rc) && is_lost(esdb_subscription_look(p->sub, NULL))) { /* a time-out has the same code */
         es_queue_forget(c, number_of(c, p));
         c->group->changed = true;
         c->err = (struct esdb_error){0};
