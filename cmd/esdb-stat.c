@@ -4,6 +4,7 @@
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/memory_settings.h"
+#include "cmd/remote/remote_run.h"
 #include "cmd/stat/stat_sample.h"
 #include "libcore/options/tools.h"
 #include "libcore/os/pressure_files.h"
@@ -133,6 +134,7 @@ static int show(const struct request *r) {
 static int watch(const struct request *r) {
     int status = 0;
 
+    cmd_remote_run_is_endless = !cmd_has("limit");
     cmd_catch_signals();
     cmd_watch_stdout();
     for (uint64_t count = 1; !cmd_stopped; count++) {

@@ -10,6 +10,7 @@
 
 #include "cmd/config/config.h"
 #include "cmd/options/config_options.h"
+#include "cmd/options/long_running.h"
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
 #include "cmd/output/pager.h"
@@ -27,6 +28,7 @@
 #define SLICE_MS 1000
 
 void (*cmd_before_remote_output)(void);
+bool cmd_remote_run_is_endless;
 
 /* ---- warnings ---- */
 
@@ -393,6 +395,11 @@ static int run_to_end(struct cmd_run *r, struct esdb_text input, bool changes) {
     for (bool again = true; again; again = again && !r->has_output && cmd_try_again(&attempts, &r->err)) {
         r->at_once = cmd_prefers_next_address(&attempts, needs_leader);
         rc = run_with_input(r, input);
+        if (cmd_remote_run_is_endless && r->has_output && rc != ESDB_END) {
+            cmd_wait_long();
+            attempts = (struct cmd_attempts){.retry_ms = (uint64_t)cmd_first_timeout_ms()};
+            r->has_output = false;
+        }
         attempts.declines += r->was_declined;
         if (r->was_declined && needs_leader) /* as long as the node would have waited */
             attempts.retry_ms = cmd_consistency_timeout_ms();

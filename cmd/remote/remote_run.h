@@ -19,6 +19,9 @@ bool cmd_can_run_remotely(void);
 /* NULL, or called before the first output. */
 extern void (*cmd_before_remote_output)(void);
 
+/* Set by a tool that prints samples without end. If it loses its server, it waits for it and is run again. */
+extern bool cmd_remote_run_is_endless;
+
 /* ---- the steps, for esdb-tail ---- */
 
 /* All zero at first. */

@@ -63,7 +63,7 @@ static void receive(struct caller *c, bool waits) {
     struct sv_packet p;
     int rc;
 
-    for (c->has_answer = !waits; c->over == 0;)
+    for (c->has_answer = !waits; c->over == 0; cmd_notify_alive(&(int){0}))
         if ((rc = cmd_run_next(c->run, c->has_answer ? 0 : ES_CONSUMER_SLICE_MS, &p)) == 0)
             take_packet(c, &p);
         else if (rc != ESDB_PAUSED)

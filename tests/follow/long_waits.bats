@@ -1,4 +1,5 @@
 #!/usr/bin/env bats
+# shellcheck disable=SC2154 # node_pid is set by lib/cluster
 # Tools that run for long outlast a busy lock, a missing leader and an absent server. The usual time-out is five seconds, so each
 # test lets many tools wait at once.
 load ../lib/load
@@ -147,11 +148,14 @@ while True:
     start_one_server --listen unix:socket
     import piped -S unix:socket
     import stopped -S unix:socket
+    start watch esdb-stat -S unix:socket --watch=1s --json
+    wait_for 60 test -s watch.out
     stop_server
     echo second | tee piped.in >stopped.in
     start follower esdb-tail -S unix:socket piped
     start shorter env ESDB_TIMEOUT=10ms esdb-tail -S unix:socket piped
-    are_waiting piped stopped follower
+    are_waiting piped stopped follower watch
+    samples=$(lines_of watch.out)
     kill "${pid[stopped]}"
     ends_with 6 stopped shorter
     grep 'are dropped' stopped.err
@@ -167,6 +171,8 @@ while True:
     ends_with 0 piped
     has_count piped 2
     for name in follower named; do wait_for 60 grep -q second $name.out; done
+    has_new_sample() { [ "$(lines_of watch.out)" -gt "$samples" ]; }
+    wait_for 60 has_new_sample
 }
 
 @test "imports and subscriptions outlast a cluster that has no majority for longer than a lease" {
