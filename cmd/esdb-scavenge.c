@@ -8,6 +8,7 @@
 #include "cmd/config/config.h"
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/served.h"
+#include "cmd/scavenge/repetition.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
@@ -39,6 +40,8 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --upgrade\n"
                 "# nightly: status 9 then means an unfinished erasure, or too large a store\n"
                 "esdb-scavenge --allow-kept\n"
+                "# the same every hour, where there is no cron, as in a container\n"
+                "esdb-scavenge --allow-kept --every 1h\n"
                 "# a plan to be reviewed\n"
                 "esdb-scavenge --plan --before -90d 'orders-*' > plan.json\n"
                 "esdb-scavenge --apply plan.json\n"
@@ -337,6 +340,7 @@ int main(int argc, char **argv) {
     struct cmd_scavenge_request q = {0};
     esdb *db;
 
+    cmd_repetition_prepare(argv);
     if (cmd_client_variable("SERVED")) /* the host may want the events archived, whoever asks for their removal */
         cmd_config_reveal();
     cmd_begin(&tool, &args, argc, argv);
@@ -344,6 +348,7 @@ int main(int argc, char **argv) {
     take_steps(&q);
     cmd_refuse_both("link", "all");
     cmd_refuse_both("link", "erase");
+    cmd_repeat_if_asked();
     cmd_take_link_operand(&args, 0);
     check(&q, args.operands, args.count);
     struct esdb_text *names = cmd_alloc((size_t)(args.count + 1) * sizeof *names);
@@ -368,6 +373,8 @@ int main(int argc, char **argv) {
         if (status == 0)
             status = q.erases ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
         cmd_leave_store(db);
+    } else {
+        status = cmd_status_without_store(status);
     }
     free(names);
     free(q.ids);

@@ -65,6 +65,8 @@ static const struct es_option steps[] = {
     {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",
      .flags = ES_BY_ADDRESS | ES_SINCE_0_4},
     {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .flags = ES_BY_ADDRESS},
+    {0, "every", "TIME", "keep running, and scavenge again this long after each run, even a failed one: 10min, 1h, 1d",
+     .flags = ES_SINCE_1_1, .other_names = "--interval --repeat --loop --daemon --schedule --cron --watch"},
     {'q', "quiet", NULL, "print nothing", .flags = ES_BY_ADDRESS},
     {0, "json", NULL, "print JSON objects, one per line, even on a terminal", .flags = ES_BY_ADDRESS},
     {0},
