@@ -37,10 +37,12 @@ metadata:
   name: esdb
 spec:
   serviceName: esdb
-  replicas: 3
+  # "replicas" is left to kubectl scale, so that applying this file never takes voters away.
   # The first pod cannot become ready without the others.
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # A rolling update would stop a pod while another is unready. Evict the pods instead, which obeys the budget below.
+  # If this is refused for a cluster of esdb 1.0, follow "Upgrading from the manifest of 1.0" in the guide.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels:
       app.kubernetes.io/name: esdb
@@ -48,6 +50,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: esdb
+      annotations:
+        kubectl.kubernetes.io/default-container: raftd
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -78,16 +82,18 @@ spec:
             - {name: peers, containerPort: 7411, protocol: TCP}
             - {name: discovery, containerPort: 7411, protocol: UDP}
             - {name: metrics, containerPort: 7412, protocol: TCP}
+          # A restart does not make a slow disk faster, so a start may take a day, and a later silence half an hour.
           startupProbe:
             httpGet: {path: /health/live, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 300
+            periodSeconds: 5
+            timeoutSeconds: 30
+            failureThreshold: 17280
           # Succeeds without a quorum, which a restart would not bring back.
           livenessProbe:
             httpGet: {path: /health/live, port: metrics}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 60
           readinessProbe:
             httpGet: {path: /health/ready, port: metrics}
             periodSeconds: 2
@@ -102,6 +108,21 @@ spec:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/esdb, readOnly: true}
             - {name: join, mountPath: /etc/esdb-join, readOnly: true}
+        # Applies the retention policies and size limits, and removes erased data from this pod's volume.
+        - name: scavenge
+          image: localhost/esdb-full:1.0.0
+          args: [scavenge, --allow-kept, --every, 1h]
+          env:
+            - {name: ESDB_STORE, value: /data/store}
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /etc/esdb, readOnly: true}
       volumes:
         - name: config
           configMap: {name: esdb}
