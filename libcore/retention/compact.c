@@ -35,6 +35,7 @@
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/index_space.h"
 #include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
 #include "libcore/store/store.h"

@@ -16,6 +16,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/retention/index_space.h"
 #include "libcore/retention/retention.h"
 
 /* ---- which location applies ---- */
@@ -125,7 +126,8 @@ static int archive_even_if_full(esdb_archive *a, struct esdb_cut *cuts, size_t c
                                 struct esdb_error *err) {
     struct esdb_error why = {0};
     const int rc = es_archive_plan(a, cuts, count, refusal, &why);
-    if (es_is_full(rc) && !es_archive_is_in_store(a) && !es_archive_is_noted(a) && es_make_room_for_records(a->db))
+    if (es_is_full(rc) && !es_archive_is_in_store(a) && !es_archive_is_noted(a) &&
+        es_make_room(a->db, ES_ALL_INDEXES, NULL, NULL) > 0)
         return es_archive_plan(a, cuts, count, refusal, err);
     return es_pass_on(err, rc, &why);
 }

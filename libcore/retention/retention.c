@@ -21,6 +21,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/retention/index_space.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/plan_on_node.h"
 #include "libcore/retention/size_limit.h"
@@ -41,17 +42,6 @@ int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_
     *out = rc == 0 ? e.version : 0;
     esdb_cursor_close(c);
     return rc;
-}
-
-bool es_index_delete(esdb *db, uint64_t segment) {
-    char index[ES_NAME_SIZE];
-    assert(db->holds_compaction);
-    bool is_intact = false;
-    if (es_has_index(db, segment))
-        (void)es_check_sealed(db, segment, &is_intact, NULL);
-    es_segment_name(segment, ES_NAME_INDEX, index);
-    es_segment_drop(db, segment);
-    return is_intact && es_unlinkat(db->log, index) == 0;
 }
 
 /* ---- how far a stream can be truncated ---- */
@@ -461,21 +451,6 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
     return hold_back(m, cut, err);
 }
 
-bool es_make_room_for_records(esdb *db) {
-    uint64_t *names;
-    size_t count, removed = 0;
-    if (es_lock_compaction(db, NULL) < 0)
-        return false;
-    db->indexed_until = 0;
-    if (es_segment_list(db, &names, &count, NULL) == 0) {
-        for (size_t i = 0; i + 1 < count; i++)
-            removed += es_index_delete(db, names[i]);
-        free(names);
-    }
-    es_unlock_compaction(db);
-    return removed > 0;
-}
-
 /* Records the cuts. Empties those that were skipped because the stream was deleted or undeleted concurrently. */
 static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_t *events, struct esdb_error *err) {
     struct esdb_error why = {0};
@@ -491,7 +466,7 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
                                                 .in_store = es_plan_archives_in_store(p, cut->stream_id)};
     }
     int rc = es_streams_truncate(db, t, count, &why);
-    if (es_is_full(rc) && es_make_room_for_records(db)) {
+    if (es_is_full(rc) && es_make_room(db, ES_ALL_INDEXES, NULL, NULL) > 0) {
         why = (struct esdb_error){0};
         rc = es_streams_truncate(db, t, count, &why);
     }

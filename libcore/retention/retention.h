@@ -89,10 +89,6 @@ bool es_retention_names(const struct esdb_retention *r, struct esdb_text stream)
 /* Finds the oldest version of a stream that a query with these flags gives. ESDB_END: none. */
 int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_t *out, struct esdb_error *err);
 
-/* On a full disk: deletes the index of a sealed segment, which compaction rebuilds. That of a damaged segment cannot
- * be rebuilt, and stays. Returns whether one was deleted. */
-bool es_index_delete(esdb *db, uint64_t segment);
-
 /* ---- policies (policy.c) ---- */
 
 /* Like esdb_policies(). Also appends a byte per policy to *for_logs (may be NULL): 1 if the policy applies to streams
@@ -114,8 +110,5 @@ int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_strea
 
 /* Sets the bytes of each cut. No two are of the same stream. */
 int es_cuts_measure(esdb *db, struct esdb_cut *cuts, size_t count, struct esdb_error *err);
-
-/* On a full disk: deletes indexes that can be rebuilt, so that a removal can be recorded. Returns whether there were any. */
-bool es_make_room_for_records(esdb *db);
 
 #endif

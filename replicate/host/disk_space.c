@@ -27,6 +27,8 @@ static void note(struct rd_host *host, bool full, size_t len) {
         rd_say(host,
                full ? "disk full: accepting no more frames until there is space" : "disk space is available again");
     host->full = full;
+    if (!full)
+        host->deleted_bytes = 0;
 }
 
 void rd_look_for_space(struct rd_host *host) {
@@ -93,16 +95,26 @@ static size_t size_until_removal(const struct rep_frames *frames) {
 }
 
 /* A majority must store a removal before any node can free space by it. So a follower gives up indexes for that, as a scavenge
- * does on its own node. They are also the last resort of a compaction, so half of them must suffice. */
-static bool make_room(void *context, const struct rep_frames *frames, size_t len) {
+ * does on its own node. They are also the last resort of a compaction, so half of them must suffice, however often the leader
+ * sends the frames. The frames after the removal get no room. */
+static size_t make_room(void *context, const struct rep_frames *frames, size_t len) {
     struct rd_host *host = context;
     if (!host->full || host->stopping || host->disk.stalled)
-        return false;
+        return 0;
     const size_t needed = size_until_removal(frames);
-    if (needed == 0 || needed > rd_log_index_size(host->log) / 2)
-        return false;
-    rd_log_make_room(host->log, len + RESERVED);
-    return rd_has_space(host, len);
+    if (needed == 0)
+        return 0;
+    if (needed < len)
+        len = needed;
+    const uint64_t half = (rd_log_index_size(host->log) + host->deleted_bytes) / 2;
+    if (needed > half)
+        return 0;
+    if (host->deleted_bytes < half)
+        host->deleted_bytes += rd_log_make_room(host->log, len + RESERVED, half - host->deleted_bytes);
+    if (!rd_has_space(host, len))
+        return 0;
+    host->deleted_bytes = 0;
+    return len;
 }
 
 static bool act(void *context) {

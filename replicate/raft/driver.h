@@ -176,12 +176,12 @@ int rep_learn_commit(struct rep_driver *d, uint64_t now, uint64_t term, uint64_t
 
 /* rep_tick and rep_receive while the disk may be full (full_disk.c). room: returns whether there is space for `len` bytes of
  * frames in addition to the barrier of a new leader. make_room, which may be NULL: tries to free space for the first `len` bytes
- * of a leader's frames, and returns whether they fit now. act: carries out the actions between the parts of an append; false: this
- * node has stopped. */
+ * of a leader's frames, and returns how many of those bytes fit now. act: carries out the actions between the parts of an
+ * append; false: this node has stopped. */
 struct rep_disk {
     void *context;
     bool (*room)(void *context, size_t len);
-    bool (*make_room)(void *context, const struct rep_frames *frames, size_t len);
+    size_t (*make_room)(void *context, const struct rep_frames *frames, size_t len);
     bool (*act)(void *context);
 };
 /* False: this node must not become the leader now, and rep_tick must be postponed. */

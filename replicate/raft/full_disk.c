@@ -3,9 +3,9 @@
 #include "format/frame.h"
 #include "replicate/raft/driver_internal.h"
 
-/* Returns the frames of `all` up to the end of a segment: their number, size, and the last one. If they are malformed,
- * returns everything, for the driver to reject. */
-static struct rep_frames first_part(const struct rep_frames *all, struct fmt_frame *last) {
+/* Returns the frames of `all` up to the end of a segment, or until they have `len` bytes: their number, size, and the last
+ * one. If they are malformed, returns everything, for the driver to reject. */
+static struct rep_frames first_part(const struct rep_frames *all, size_t len, struct fmt_frame *last) {
     struct rep_frames part = {.at = all->at};
     while (part.count < all->count) {
         if (fmt_frame_decode(all->at + part.len, all->len - part.len, last) != NULL ||
@@ -13,7 +13,7 @@ static struct rep_frames first_part(const struct rep_frames *all, struct fmt_fra
             return *all;
         part.len += last->frame_len;
         part.count++;
-        if (last->flags & FMT_FRAME_ROLLS)
+        if ((last->flags & FMT_FRAME_ROLLS) || part.len >= len)
             return part;
     }
     return *all;
@@ -24,8 +24,16 @@ static bool needs_sync_first(const struct rep_driver *d, const struct rep_messag
     return d->unsaved || m->term > rep_term(d) || m->append.prev_index < d->last;
 }
 
-static bool fits(const struct rep_frames *all, size_t len, const struct rep_disk *disk) {
-    return disk->room(disk->context, len) || (disk->make_room && disk->make_room(disk->context, all, len));
+/* Like first_part(), but returns only frames for which there is space. */
+static struct rep_frames fitting_part(const struct rep_frames *all, const struct rep_disk *disk,
+                                      struct fmt_frame *last) {
+    const struct rep_frames part = first_part(all, SIZE_MAX, last);
+    if (part.count == 0 || disk->room(disk->context, part.len))
+        return part;
+    const size_t len = disk->make_room ? disk->make_room(disk->context, all, part.len) : 0;
+    if (len == 0)
+        return (struct rep_frames){0};
+    return len < part.len ? first_part(all, len, last) : part;
 }
 
 /* One part at a time: frames after the end of a segment need space in another file. */
@@ -38,9 +46,9 @@ static int receive_append(struct rep_driver *d, uint64_t now, uint64_t peer, con
     for (;;) {
         struct fmt_frame last = {0};
         struct rep_frames *p = &part.append.frames;
-        *p = first_part(&all, &last);
-        if (p->count > 0 && !fits(&all, p->len, disk))
-            *p = all = (struct rep_frames){0};
+        *p = fitting_part(&all, disk, &last);
+        if (p->count == 0)
+            all = *p;
         bool whole = p->count == all.count;
         all = (struct rep_frames){all.at + p->len, all.len - p->len, all.count - p->count};
         int rc = rep_receive(d, now, peer, &part);

@@ -13,7 +13,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica.h"
 #include "libcore/replica/segment_check.h"
-#include "libcore/retention/retention.h"
+#include "libcore/retention/index_space.h"
 #include "libcore/store/store.h"
 #include "replicate/storage/node_store.h"
 
@@ -470,40 +470,29 @@ int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err) {
 }
 
 uint64_t rd_log_index_size(struct rd_log *l) {
+    return es_indexes_size(es_replica_db(l->replica));
+}
+
+struct reservation {
+    struct rd_log *log;
+    size_t len;
+};
+
+static bool can_reserve(void *context) {
+    const struct reservation *r = context;
+    return !es_is_full(rd_log_reserve(r->log, r->len, NULL));
+}
+
+uint64_t rd_log_make_room(struct rd_log *l, size_t len, uint64_t budget) {
     esdb *db = es_replica_db(l->replica);
-    struct stat st;
-    uint64_t *names, size = 0;
-    size_t count;
-    if (es_segment_list(db, &names, &count, NULL) < 0)
+    struct reservation wanted = {l, len};
+    if (can_reserve(&wanted))
         return 0;
-    for (size_t i = 0; i < count; i++)
-        if (es_segment_stat(db, names[i], ES_NAME_INDEX, &st) == 0)
-            size += (uint64_t)st.st_size;
-    free(names);
-    return size;
-}
-
-static void delete_indexes(struct rd_log *l, size_t len) {
-    esdb *db = es_replica_db(l->replica);
-    uint64_t *names;
-    size_t count;
-    if (es_lock_compaction(db, NULL) < 0)
-        return;
-    if (es_segment_list(db, &names, &count, NULL) == 0) {
-        for (size_t i = 0; i + 1 < count; i++)
-            if (es_index_delete(db, names[i]) && !es_is_full(rd_log_reserve(l, len, NULL)))
-                break;
-        free(names);
-    }
-    es_unlock_compaction(db);
-}
-
-void rd_log_make_room(struct rd_log *l, size_t len) {
-    esdb *db = es_replica_db(l->replica);
     const int timeout_before = db->lock_timeout_ms;
     esdb_set_lock_timeout(db, 0); /* the holder of the lock may be waiting for this daemon */
-    delete_indexes(l, len);
+    const uint64_t freed = es_make_room(db, budget, can_reserve, &wanted);
     esdb_set_lock_timeout(db, timeout_before);
+    return freed;
 }
 
 /* A sole voter writes a barrier as it starts, and without that nothing can be scavenged. On a full disk it therefore
@@ -513,7 +502,7 @@ static int append_made(struct rd_log *l, const struct rep_entry *e, struct esdb_
     size_t len = FMT_FRAME_HEADER_SIZE + e->payload_len;
     int rc = rd_log_reserve(l, len, &why);
     if (rc == -ENOSPC || rc == -EDQUOT)
-        delete_indexes(l, len);
+        es_make_room(es_replica_db(l->replica), ES_ALL_INDEXES, can_reserve, &(struct reservation){l, len});
     else if (rc < 0 && rc != -EAGAIN) /* the append waits for a slow sync */
         return es_pass_on(err, rc, &why);
     return es_replica_append_made(l->replica, e->kind, e->flags, e->term, e->payload, e->payload_len, err);

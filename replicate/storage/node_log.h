@@ -74,8 +74,8 @@ int rd_log_save(struct rd_log *l, uint64_t term, uint64_t vote, struct esdb_erro
 int rd_log_reserve(struct rd_log *l, size_t len, struct esdb_error *err);
 /* Returns the size of the indexes of closed segments. */
 uint64_t rd_log_index_size(struct rd_log *l);
-/* Deletes indexes of closed segments, which are rebuilt, until rd_log_reserve succeeds. It does nothing beside a compaction. */
-void rd_log_make_room(struct rd_log *l, size_t len);
+/* Calls es_make_room() so that rd_log_reserve succeeds, and returns the bytes deleted. It does nothing beside a compaction. */
+uint64_t rd_log_make_room(struct rd_log *l, size_t len, uint64_t budget);
 int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err);
 int rd_log_append(struct rd_log *l, const struct rep_entry *entries, size_t count, struct esdb_error *err);
 int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err);

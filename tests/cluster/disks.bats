@@ -194,7 +194,7 @@ can_scavenge() {
 
 remove_reserve() {
     local newest
-    newest=$(printf '%s\n' a/log/*.log | tail -n 1)
+    newest=$(printf '%s\n' "${1:-a}"/log/*.log | tail -n 1)
     truncate -s "$(od -An -v -tx8 -w8 "$newest" | awk '$1 != "0000000000000000" { n = NR } END { print n * 8 + 512 }')" "$newest"
 }
 
@@ -263,4 +263,71 @@ frees_followers() {
     run -10 esdb-append -S a -q --timeout 2s --lines -t Line big <line
     run -10 esdb-scavenge -q -S a --keep 1 --no-require-snapshot --no-compact log-1
     assert_equal "$(ls {b,c}/log/*.idx)" "$indexes"
+}
+
+# The follower c has a disk of its own, and indexed segments with the streams "old" and "kept".
+small_follower() {
+    mkdir disk
+    mount -t tmpfs -o size=16m none disk 2>/dev/null || skip 'cannot mount'
+    mkdir disk/c
+    ln -s disk/c .
+    esdb-init a --segment-size 512K --store-id "$cluster_id"
+    three_nodes
+    for _ in 1 2 3 4 5 6 7 8; do
+        long_lines 100 old
+        long_lines 900 kept
+    done
+    wait_for 30 caught_up
+    esdb-scavenge -q -S c --compact-only
+}
+
+long_lines() {
+    seq -f %0200.0f "$1" | esdb-append -S a -q --batch 100 --lines -t Line "$2"
+}
+
+# fill_disk SIZE: leaves that much free.
+fill_disk() {
+    run ! dd if=/dev/zero of=disk/filler bs=64K
+    truncate -s "-$1" disk/filler
+}
+
+has_removal() {
+    [ "$(esdb-read -S c --count old)" = 1 ]
+}
+
+# The follower is stopped, and lacks some events, a removal, and many more events.
+falls_behind_removal() {
+    small_follower
+    long_lines 1 other
+    esdb-scavenge -q -S a --erase "$(esdb-read -S a other | jq -r .event_id)" # this begins a new segment
+    wait_for 30 caught_up
+    kill_node c TERM
+    esdb-verify -q -S c --rebuild
+    remove_reserve c
+    long_lines 100 kept
+    esdb-stream -S a truncate --before 799 old
+    long_lines 1400 kept
+    indexes=(c/log/*.idx)
+}
+
+@test "a full follower makes room for a removal, not for the events after it, and logs that" {
+    needs_root
+    falls_behind_removal
+    fill_disk 16K
+    start_node c
+    wait_for 30 has_removal
+    grep -E 'deleted [12] index(es)? \([0-9]+ bytes\) to make room' c.log
+    ls "${indexes[@]:2}"
+}
+
+@test "a full follower stops at half of its indexes if deleting them frees no space" {
+    needs_root
+    falls_behind_removal
+    ln "${indexes[@]}" disk
+    fill_disk 16K
+    start_node c
+    wait_for 30 test ! -e "${indexes[0]}"
+    long_lines 1 kept
+    outlast 1 "${node_pid[@]}"
+    ls "${indexes[@]: -2}"
 }
