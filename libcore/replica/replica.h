@@ -107,6 +107,9 @@ bool es_close_replaced(esdb *db, unsigned turn);
 void es_replica_close_sealed(struct es_replica *r, uint64_t needed);
 bool es_close_sealed(esdb *db, uint64_t active);
 
+/* Returns whether es_close_replaced() has segments left to close. */
+bool es_holds_replaced(const esdb *db);
+
 /* ---- syncing, from any thread ---- */
 
 struct es_replica_syncer;

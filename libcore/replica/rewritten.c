@@ -63,6 +63,18 @@ int es_replica_locate(struct es_replica *r, uint64_t index, struct es_segment **
 
 /* ---- closing old files ---- */
 
+static bool is_replaced(const esdb *db, const struct es_segment *seg) {
+    return seg->name != db->active.name && es_segment_is_outdated(db, seg);
+}
+
+bool es_holds_replaced(const esdb *db) {
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *seg = db->segments[i]; seg; seg = seg->next)
+            if (is_replaced(db, seg))
+                return true;
+    return false;
+}
+
 static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     bool any = false;
     if (turn % ES_REPLACED_TURNS == 0) {
@@ -72,7 +84,7 @@ static bool close_before(esdb *db, unsigned turn, uint64_t name) {
     for (size_t i = turn % ES_REPLACED_TURNS; i < ES_SEGMENT_CHAINS; i += ES_REPLACED_TURNS)
         for (struct es_segment *seg = db->segments[i], *next; seg; seg = next) {
             next = seg->next;
-            if (seg->name >= name || seg->name == db->active.name || !es_segment_is_outdated(db, seg))
+            if (seg->name >= name || !is_replaced(db, seg))
                 continue;
             es_version_cache_release(db);
             es_segment_drop(db, seg->name);

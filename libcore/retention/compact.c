@@ -35,6 +35,7 @@
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/freed_space.h"
 #include "libcore/retention/index_space.h"
 #include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
@@ -265,7 +266,7 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
         }
         const bool waits = rc == 0 && no_space > 0 && rewrites == 0 && !has_waited && c->db->settings.replicated;
         if (waits)
-            es_sleep_ms(ES_RELEASE_MS);
+            es_await_freed_space(c->db);
         has_waited = waits;
         again = no_space > 0 && (rewrites > 0 || waits);
         c->out->left = damaged + no_space;

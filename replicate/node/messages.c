@@ -3,6 +3,7 @@
 
 #include "libcore/append/append_wire.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/retention/freed_space.h"
 #include "replicate/node/daemon.h"
 
 #define CONFIRM_MAX_MS 3600000u
@@ -183,6 +184,14 @@ static void take_append(void *context, struct rd_client *client, const unsigned 
     rd_requests_add(&d->requests, client, bytes, len);
 }
 
+static void answer_closed(struct rd_daemon *d, struct rd_client *client) {
+    struct es_buffer answer = {0};
+    const bool holds = d->host.log && rd_log_holds_replaced(d->host.log, d->members.cluster.db, d->host.sealing);
+    if (holds)
+        es_buffer_printf(&answer, "replaced files are still open");
+    rd_client_reply(client, holds ? ESDB_EUNAVAILABLE : 0, &answer);
+}
+
 static void take_question(void *context, struct rd_client *client, const char *question) {
     struct rd_daemon *d = context;
     if (fmt_begins(question, "confirm ")) {
@@ -192,6 +201,8 @@ static void take_question(void *context, struct rd_client *client, const char *q
         rd_wall_clocks_answer(&d->requests.clocks, client);
     } else if (strcmp(question, ES_WIRE_IN_TOUCH) == 0) {
         rd_answer_in_touch(&d->members, client);
+    } else if (strcmp(question, ES_CLOSED_QUESTION) == 0) {
+        answer_closed(d, client);
     } else if (rd_healer_is_question(question)) {
         rd_healer_ask(d->healer, client, question);
     } else if (rd_survey_is_question(question)) {

@@ -370,6 +370,12 @@ void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool
         es_replica_syncer_close_replaced(l->syncer, l->turn);
 }
 
+bool rd_log_holds_replaced(struct rd_log *l, const esdb *reader, bool sealing) {
+    if (sealing || (l->sealer && es_holds_replaced(l->sealer)))
+        return true;
+    return es_holds_replaced(es_replica_db(l->replica)) || (reader && es_holds_replaced(reader));
+}
+
 void rd_log_allow_merges(struct rd_log *l, bool allows) {
     const int lock = es_replica_db(l->replica)->lock;
     if (allows == l->allows_merges)

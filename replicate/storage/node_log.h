@@ -55,6 +55,8 @@ uint64_t rd_log_compacted(const struct rd_log *l);
  * `needed`. reader: another handle of this thread, or NULL. sealing: rd_log_seal may be running; syncing: so may
  * rd_log_sync. */
 void rd_log_close_replaced(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing, bool syncing);
+/* Returns whether some of those files may still be open. */
+bool rd_log_holds_replaced(struct rd_log *l, const esdb *reader, bool sealing);
 /* On a full disk: closes all that esdb-scavenge may delete, since it needs the space of one file to rewrite the next. */
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing);
 

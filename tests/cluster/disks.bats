@@ -2,11 +2,13 @@
 # Disks that hang, fail or are full: the leader hands over if that helps, and the node says what is wrong with it.
 load ../lib/load
 load ../lib/cluster
+load ../lib/paused
 
 # Long enough that only a hand-over changes the leader.
 election_timeout=60s
 
 teardown() {
+    kill_paused
     [ -z "${holder:-}" ] || release_syncs
     cluster_stop
     ! mountpoint -q "$PWD/disk" || umount -l disk
@@ -265,15 +267,15 @@ frees_followers() {
     assert_equal "$(ls {b,c}/log/*.idx)" "$indexes"
 }
 
-# The follower c has a disk of its own, and indexed segments with the streams "old" and "kept".
+# small_follower SEGMENT-SIZE ROUNDS: the follower c has a disk of its own, and indexed segments with the streams "old" and "kept".
 small_follower() {
     mkdir disk
-    mount -t tmpfs -o size=16m none disk 2>/dev/null || skip 'cannot mount'
+    mount -t tmpfs -o size=24m none disk 2>/dev/null || skip 'cannot mount'
     mkdir disk/c
     ln -s disk/c .
-    esdb-init a --segment-size 512K --store-id "$cluster_id"
+    esdb-init a --segment-size "$1" --store-id "$cluster_id"
     three_nodes
-    for _ in 1 2 3 4 5 6 7 8; do
+    for _ in $(seq "$2"); do
         long_lines 100 old
         long_lines 900 kept
     done
@@ -297,7 +299,7 @@ has_removal() {
 
 # The follower is stopped, and lacks some events, a removal, and many more events.
 falls_behind_removal() {
-    small_follower
+    small_follower 512K 8
     long_lines 1 other
     esdb-scavenge -q -S a --erase "$(esdb-read -S a other | jq -r .event_id)" # this begins a new segment
     wait_for 30 caught_up
@@ -330,4 +332,22 @@ falls_behind_removal() {
     long_lines 1 kept
     outlast 1 "${node_pid[@]}"
     ls "${indexes[@]: -2}"
+}
+
+# shellcheck disable=SC2154 # pause_after sets it
+@test "a scavenge that lacks space waits until a slow daemon has closed the replaced segments" {
+    needs_root
+    small_follower 2M 24
+    esdb-stream -S a truncate --before 2399 old
+    wait_for 30 has_removal
+    kill_node c TERM
+    start_node c # it opens all segments
+    wait_for 30 healthy a
+    fill_disk 2400K
+    pause_after /^rename 1 -P "$PWD/disk/c/log" esdb-scavenge -q -S c --compact-only
+    kill -STOP "${node_pid[c]}"
+    kill -CONT "$paused"
+    sleep 4 # sleep: the daemon is this late
+    kill -CONT "${node_pid[c]}"
+    finish_paused
 }
