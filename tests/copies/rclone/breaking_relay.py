@@ -1,6 +1,7 @@
 """breaking_relay.py PORT: relays connections to 127.0.0.1:PORT, and prints its own port.
 
-While the file "break" exists, it breaks off every connection whose client has sent more than 48 KiB."""
+While the file "break" exists, it breaks off every connection whose client has sent more than 48 KiB.
+If the file "once" exists too, it deletes both when it has done so."""
 
 import contextlib
 import math
@@ -18,6 +19,9 @@ def carry(source, sink, limit):
         while carried <= limit and (data := source.recv(4096)):
             sink.sendall(data)
             carried += len(data)
+    if carried > limit and os.path.exists('once'):
+        os.remove('once')
+        os.remove('break')
     for end in (source, sink):
         with contextlib.suppress(OSError):
             end.shutdown(socket.SHUT_RDWR)

@@ -75,6 +75,21 @@ archives_survive() {
     archives_survive use_up_space
 }
 
+@test "an upload that is broken off once is repeated in silence, for a backup, an archive and its replacement" {
+    touch break once
+    assert_silent back_up
+    [ ! -e once ]
+    esdb-backup --verify "$target"
+    touch break once
+    assert_silent archive
+    [ ! -e once ]
+    touch break once
+    esdb-scavenge -q --erase a7 --archive="$place"
+    [ ! -e once ]
+    assert_equal "$(esdb-read a --with-archive="$place" --count)" 299
+    assert_equal "$(find served/archives -type f)" served/archives/a/0-298.archive
+}
+
 @test "a backup whose upload is broken off says why, stays intact, and continues" {
     back_up
     noisy 200 b
