@@ -50,6 +50,9 @@ class Disturbance:
     def strike(self, read, unread, consumers):
         pass
 
+    def finish(self):
+        """What the operator must still do, once the consumers were judged, so that nothing erased remains."""
+
     def may_stop(self, consumer):
         """Whether a consumer may be left unable to continue."""
         return True
@@ -558,6 +561,13 @@ class HealFromCompacted(Heal):
         self.passed_over = set(before) - set(world.selected())
         self.removed = [i for i in before if i in self.passed_over - self.erased]
         self.heal(unread, consumers)
+        healed = min(file for file in world.files_with(self.damaged) if file.endswith('.log'))
+        if healed in world.files_with(*self.erased):
+            raise Broken(f'guarantee 7: the healed segment {healed} holds the erased event')
+
+    def finish(self):
+        """A racing projection may have saved the event in a later segment before it was erased. Healing does not touch that one."""
+        self.world.run('esdb-scavenge', '-q', '--compact-only')
 
 
 class RepairFromBackup(Erase):
