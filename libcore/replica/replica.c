@@ -8,6 +8,7 @@
 #include "format/checksum.h"
 #include "format/event.h"
 #include "format/system_streams.h"
+#include "libcore/append/remote.h"
 #include "libcore/append/roll.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/directory.h"
@@ -20,7 +21,7 @@
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
-#define LOCK_TIMEOUT_MS 500 /* a reader that rebuilds the head page holds the lock briefly */
+#define LOCK_TIMEOUT_MS 500 /* the daemon answers nobody while it waits */
 
 /* ---- finding frames ---- */
 
@@ -261,6 +262,18 @@ static int load(struct es_replica *r, struct esdb_error *err) {
     return rc;
 }
 
+/* Another daemon will keep the lock. Any other holder, such as a reader that rebuilds the head page, needs as long as the disk
+ * does, and gets the usual time-out. */
+static int lock_log(esdb *db, struct esdb_error *err) {
+    int other_daemon = es_connect_local(db->dir, ES_SOCKET);
+    if (other_daemon >= 0)
+        esdb_set_lock_timeout(db, LOCK_TIMEOUT_MS);
+    es_close(&other_daemon);
+    const int rc = es_lock_append(db, err);
+    esdb_set_lock_timeout(db, LOCK_TIMEOUT_MS);
+    return rc;
+}
+
 int es_replica_open(const char *path, struct es_replica **out, struct esdb_error *err) {
     struct es_replica *r = calloc(1, sizeof *r);
     if (!r)
@@ -270,9 +283,8 @@ int es_replica_open(const char *path, struct es_replica **out, struct esdb_error
         goto err_closed;
     if (!r->db->settings.replicated)
         rc = es_fail(err, ESDB_ENOTFOUND, "%s: is not a replicated store", path);
-    esdb_set_lock_timeout(r->db, LOCK_TIMEOUT_MS);
     if (rc == 0)
-        rc = es_lock_append(r->db, err);
+        rc = lock_log(r->db, err);
     if (rc < 0)
         goto err_open;
     r->db->borrowers++; /* because of r->reading */

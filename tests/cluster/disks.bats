@@ -351,3 +351,14 @@ falls_behind_removal() {
     kill -CONT "${node_pid[c]}"
     finish_paused
 }
+
+@test "a daemon starts although a slow reader is rebuilding the head page" {
+    cluster_start a
+    kill_node a TERM
+    rm a/head
+    pause_after fsync,fdatasync 1 esdb-read -S a --all --count
+    start_node a
+    sleep 1.5 # sleep: the reader's sync takes this long
+    finish_paused
+    wait_for 30 status_has a '^node a: leader'
+}
