@@ -1,6 +1,7 @@
 /* doctor_erasures.c: whether erased events are gone from all places. */
 #include "cmd/doctor/doctor.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/retention/unfinished_erasures.h"
 
 struct search {
@@ -11,7 +12,14 @@ struct search {
     const char *left_over;   /* the key of one there that no scavenge deletes, or NULL */
     unsigned kinds;
     bool has_reported_store; /* one scavenge finishes everything in the log and in the store's own archives */
+    bool has_seen_running;
 };
+
+/* An erasure that is running looks like one that was interrupted. One may begin at any time, so ask before each finding. */
+static bool sees_running(struct search *s) {
+    s->has_seen_running |= es_lock_is_held(s->d->db, ES_LOCK_ERASING);
+    return s->has_seen_running;
+}
 
 static bool is_named(const struct doctor *d, const char *where) {
     for (size_t i = 0; i < d->audit.place_count; i++)
@@ -83,6 +91,8 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
         cmd_doctor_report(s->d, left_over_finding(cmd_doctor_text("%s/archive", s->d->path), where));
         return;
     }
+    if (sees_running(s))
+        return;
     const bool is_in_store = kind == ES_UNFINISHED_LOG || kind == ES_UNFINISHED_ARCHIVE;
     if (is_in_store && s->has_reported_store)
         return;
@@ -93,9 +103,12 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
         f.text = cmd_doctor_text("erased events are still in the store's files, such as those of %s", where);
         f.command = scavenge_command(s->d, s->named_place);
     } else if (kind == ES_UNFINISHED_MISSED) {
-        f.text = "archives were missing or damaged during an erasure, and may still hold its events";
-        f.advice = "Once they are back, finish the erasure, with --archive if they are outside the store. This removes "
-                   "no other events:";
+        f.text = cmd_doctor_text("archives may still hold the events of an erasure that %s or could not read them",
+                                 s->d->db->settings.replicated ? "is running on another node, was interrupted,"
+                                                               : "was interrupted");
+        f.advice =
+            "Put back any archive that is lost, and finish the erasure, with --archive if they are outside the store. "
+            "This removes no other events:";
         f.command = scavenge_command(s->d, s->named_place);
     } else if (kind == ES_UNFINISHED_SEARCH) {
         f.text = cmd_doctor_text("%s", where);
@@ -120,7 +133,7 @@ static void report(void *context, enum es_unfinished_kind kind, const char *wher
 static void search_place(struct search *s, const char *where) {
     struct doctor_finding f = {DOCTOR_WARNING, .advice = "Erase them there again. This removes no other events:"};
     count_archives(s, where);
-    if (s->outdated == 0 && !s->left_over)
+    if ((s->outdated == 0 && !s->left_over) || sees_running(s))
         return;
     f.text = cmd_doctor_text("erased events are in %s in %s, as after an older copy was put back",
                              cmd_doctor_count(s->outdated + (s->left_over != NULL), "archive"), where);
@@ -133,6 +146,7 @@ void cmd_doctor_erasures(struct doctor *d) {
     struct search s = {.d = d, .kinds = ES_UNFINISHED_ANY | ES_UNFINISHED_OTHER_HISTORY};
     if (!d->deep)
         s.kinds |= ES_UNFINISHED_UNREAD;
+    (void)sees_running(&s); /* it may end before its traces are reported */
     int rc = es_unfinished_erasures(d->db, ES_UNFINISHED_PLACE, keep_named, &s, &err);
     if (rc == 0)
         rc = es_unfinished_erasures(d->db, s.kinds, report, &s, &err);
@@ -144,5 +158,8 @@ void cmd_doctor_erasures(struct doctor *d) {
     if (s.unread > 0)
         cmd_doctor_note(
             d, cmd_doctor_text("only --deep can rule out erased events in %s", cmd_doctor_count(s.unread, "archive")));
-    cmd_doctor_ok(d, "none is unfinished");
+    if (s.has_seen_running)
+        cmd_doctor_note(d, "an erasure is running; check again when it has ended");
+    else
+        cmd_doctor_ok(d, "none is unfinished");
 }

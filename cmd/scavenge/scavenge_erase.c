@@ -6,6 +6,8 @@
 #include "cmd/select/query_options.h"
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/locations/archive_policy.h"
+#include "libcore/files/lock_probe.h"
+#include "libcore/os/calls.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
@@ -139,6 +141,7 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     esdb_archive *named = NULL;
     bool compacts = false, are_archives_current = false;
+    int announcement = q->dry_run ? -1 : es_announce_erasure(db); /* the compaction is part of the erasure */
     int status = q->where ? cmd_archive_open(db, q->where, q->dry_run ? ESDB_READ : ESDB_APPEND, &named) : 0;
     if (status == 0 && q->id_count == 0)
         status = erase_selected(db, q, named, &compacts);
@@ -149,6 +152,7 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
         (void)es_erasures_resume(db, &has_erased, NULL);
     esdb_archive_close(named); /* other stores may be waiting for it */
     int rc = compacts && !q->no_compact ? cmd_compact_and_show(db, q, are_archives_current && !has_erased, &err) : 0;
+    es_close(&announcement);
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
     return cmd_report_compaction(db, rc, &err);

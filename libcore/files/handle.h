@@ -27,6 +27,9 @@ enum es_lock_byte { ES_LOCK_APPEND = 0, ES_LOCK_SYNC = 1, ES_LOCK_COMPACTION = 2
 /* esdb-raftd holds this byte while all nodes of its cluster are connected and can read merged segments. */
 #define ES_LOCK_PEERS_UPGRADED 3u
 
+/* All processes that are erasing events share this byte. It excludes nobody, and only informs checks. */
+#define ES_LOCK_ERASING 4u
+
 /* One of 2^60 bytes, chosen by boot id, which all processes share that append or have made the head page valid. The
  * kernel may report another boot id in a container than outside. */
 #define ES_LOCK_BOOT (UINT64_C(1) << 60)

@@ -20,6 +20,7 @@
 #include "libcore/archive/archive_catalog.h"
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/proof/indexes.h"
@@ -81,18 +82,9 @@ static int note_tombstone(void *found, const struct esdb_event *e) {
     return ESDB_END;
 }
 
-static bool is_compacting(const esdb *db) {
-    int lock = es_openat(db->dir, "lock", O_RDONLY, 0);
-    if (lock < 0)
-        return false;
-    const bool is_locked = es_is_locked(lock, ES_LOCK_COMPACTION);
-    es_close(&lock);
-    return is_locked;
-}
-
 /* Returns whether a tombstone was appended, or a compaction is at work, of which the first walk knew nothing. */
 static bool was_overtaken(const struct audit *a) {
-    if (is_compacting(a->db))
+    if (es_lock_is_held(a->db, ES_LOCK_COMPACTION))
         return true;
     esdb *db = NULL; /* the audit's own handle is in the middle of a walk */
     if (esdb_open(a->db->path, ESDB_EXAMINE, &db, NULL) != 0)

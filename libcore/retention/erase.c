@@ -17,8 +17,10 @@
 #include "libcore/archive/archive_presence.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_doubts.h"
@@ -289,6 +291,7 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     int rc = begin_erasing(db, reason, err);
     if (rc < 0)
         return rc;
+    int announcement = es_announce_erasure(db);
     const int gathered = es_archives_gather(db, &elsewhere);
     x.is_gathered = gathered == 0;
     rc = es_archives_reach(db, &opened, err);
@@ -299,6 +302,7 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     *are_archives_current = rc == 0 && x.is_own_current;
     release(&x);
     esdb_archive_close(opened);
+    es_close(&announcement);
     if (rc == ESDB_EINCOMPLETE && gathered < 0)
         es_notice("%s", elsewhere.text);
     return rc == 0 ? es_pass_on(err, gathered, &elsewhere) : rc;

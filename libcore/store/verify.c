@@ -12,6 +12,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/files/damage_report.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/files/seams.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
@@ -24,7 +25,7 @@
 
 #define PROGRESS_BYTES (16u << 20)
 #define MANY_SLOTS 65536u /* smaller tables fit into the processor's cache */
-#define WRITER_MS 50      /* by then, a living writer has finished its frame */
+#define WRITER_MS 50      /* for a living writer to finish its frame, in case this user cannot see its lock */
 
 /* The next version of each stream, identified by the 64-bit hash of its name, which is sufficient to detect gaps. */
 struct versions {
@@ -329,6 +330,8 @@ static bool is_left_over(const struct check *c) {
     int fd = es_segment_descriptor(c->db, c->seg, NULL);
     ssize_t n = fd < 0 ? fd : es_pread(fd, before, sizeof before, c->walk.offset);
     if (n <= 0 || fmt_all_zero(before, (size_t)n))
+        return false;
+    if (!c->db->holds_append && es_lock_is_held(c->db, ES_LOCK_APPEND))
         return false;
     es_sleep_ms(WRITER_MS);
     return es_pread(fd, after, sizeof after, c->walk.offset) == n && memcmp(before, after, (size_t)n) == 0 &&

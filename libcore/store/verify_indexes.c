@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "format/bytes.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
@@ -57,22 +58,21 @@ static const char *wrong_index_remedy(const struct es_index_check *c) {
     return index_remedy(c);
 }
 
-static bool is_compacting(const esdb *db) {
-    int fd = es_openat(db->dir, "lock", O_RDONLY, 0);
-    const bool is_locked = fd >= 0 && es_is_locked(fd, ES_LOCK_COMPACTION);
-    es_close(&fd);
-    return is_locked;
-}
-
 /* A compaction replaces a segment and its index one after the other. Returns whether that may explain why they differ. Once the
  * lock is free, both files are in place, so the lock is looked at first. */
 static bool is_overtaken(const esdb *db, const struct es_segment *s, const char *file, const struct fmt_table *index) {
     struct es_table now;
-    if (is_compacting(db) || es_segment_is_replaced(db, s) || es_table_open(db->log, file, &now) != 0)
+    if (es_lock_is_held(db, ES_LOCK_COMPACTION) || es_segment_is_replaced(db, s) ||
+        es_table_open(db->log, file, &now) != 0)
         return true;
     const bool is_replaced = now.table.size != index->size || memcmp(now.table.base, index->base, index->size) != 0;
     es_table_close(&now);
     return is_replaced;
+}
+
+/* Indexes are built under the compaction lock. One that was missing may also have appeared since. */
+static bool is_being_built(const esdb *db, uint64_t name) {
+    return es_lock_is_held(db, ES_LOCK_COMPACTION) || es_segment_stat(db, name, ES_NAME_INDEX, NULL) == 0;
 }
 
 /* Checks that the index of a sealed segment equals, byte for byte, one that is built from the segment now. */
@@ -85,7 +85,7 @@ int es_verify_index(struct es_index_check *c, uint64_t name) {
     es_segment_path(name, ES_NAME_INDEX, path);
     int rc = es_table_open(c->db->log, file, &t);
     if (rc == -ENOENT)
-        return find(c, path, 0, "is missing (%s)", index_remedy(c));
+        return is_being_built(c->db, name) ? 0 : find(c, path, 0, "is missing (%s)", index_remedy(c));
     if (rc < 0 && rc != ESDB_ECORRUPT && rc != -EINVAL && rc != -ELOOP)
         return es_fail_at(c->err, rc, path, 0, "%s/%s", c->db->path, path);
     if (rc < 0)
@@ -113,7 +113,7 @@ int es_verify_index(struct es_index_check *c, uint64_t name) {
 
 /* A table records when its segments were rewritten, and a compaction renews it after them. */
 static bool are_tables_overtaken(const esdb *db) {
-    if (is_compacting(db))
+    if (es_lock_is_held(db, ES_LOCK_COMPACTION))
         return true;
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = db->segments[i]; s; s = s->next)
