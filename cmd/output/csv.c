@@ -11,8 +11,7 @@
 
 static char separator; /* '\0': another format */
 static bool is_exact, has_printed_header;
-static struct es_buffer header, row; /* each cell is followed by a separator */
-static struct es_buffer scratch;
+static struct es_buffer header, next_row; /* each cell is followed by a separator */
 
 /* ---- options ---- */
 
@@ -36,16 +35,11 @@ void cmd_csv_check_options(void) {
 
 /* ---- cells ---- */
 
-/* Returns room for `len` more bytes, or exits. */
-static char *reserve(struct es_buffer *b, size_t len) {
-    if (es_buffer_reserve(b, len) != 0)
-        cmd_buffer_text(b);
-    return b->chars + b->len;
-}
-
 /* Some spreadsheets drop white space before they look, and East Asian ones accept the full-width signs. */
 static bool begins_like_formula(struct esdb_text text) {
     static const char *const wide[] = {"\uff1d", "\uff0b", "\uff0d", "\uff20"};
+    static const bool is_sign[256] = {
+        ['='] = true, ['+'] = true, ['-'] = true, ['@'] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
 
     while (text.len > 0 && *text.at == ' ')
         text = (struct esdb_text){text.at + 1, text.len - 1};
@@ -54,7 +48,7 @@ static bool begins_like_formula(struct esdb_text text) {
     for (size_t i = 0; i < sizeof wide / sizeof *wide && *text.at == *wide[0]; i++)
         if (fmt_text_begins(text, wide[i]))
             return true;
-    return *text.at != '\0' && strchr("=+-@\t\r\n", *text.at);
+    return is_sign[(unsigned char)*text.at];
 }
 
 /* Any usual separator counts, because readers guess theirs, or split at several. */
@@ -68,72 +62,109 @@ static bool needs_quotes(struct esdb_text text) {
     return text.len > 0 && (text.at[0] == ' ' || text.at[text.len - 1] == ' ');
 }
 
-static void put_text(struct es_buffer *b, struct esdb_text text, bool is_quoted) {
-    char *at = reserve(b, 2 * text.len + sizeof "\"'\",");
+/* Returns the place for a cell's text of up to `len` bytes, with room for what end_text() adds. NULL: no memory. */
+static char *begin_text(struct es_buffer *row, size_t len) {
+    if (row == &next_row && row->len > ROW_PIECE) {
+        cmd_csv_print_header();
+        cmd_out_plain(cmd_stdout(), cmd_buffer_text(row));
+        es_buffer_clear(row);
+    }
+    return es_buffer_reserve(row, 2 * len + sizeof "\"'\",") == 0 ? row->chars + row->len : NULL;
+}
 
-    is_quoted = is_quoted || needs_quotes(text);
-    if (is_quoted)
-        *at++ = '"';
-    if (!is_exact && begins_like_formula(text))
-        *at++ = '\'';
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.at[i];
+/* These two change a text in place, and return its new length. */
+static size_t prepend(char *text, size_t len, char c) {
+    memmove(text + 1, text, len);
+    *text = c;
+    return len + 1;
+}
+
+static size_t double_quotes(char *text, size_t len) {
+    if (!memchr(text, '"', len))
+        return len;
+
+    const char *copy =
+        memcpy(text + len + 1, text, len); /* so far ahead that no byte is overwritten before it is read */
+    char *at = text;
+
+    for (size_t i = 0; i < len; i++) {
+        char c = copy[i];
 
         at[0] = at[1] = c;
         at += c == '"' ? 2 : 1;
     }
-    if (is_quoted)
-        *at++ = '"';
-    *at++ = separator;
-    b->len = (size_t)(at - b->chars);
+    return (size_t)(at - text);
 }
 
-static void put_literal(struct esdb_text text) {
-    es_buffer_add_text(&row, text);
-    es_buffer_add(&row, &separator, 1);
-}
+/* Makes a cell of the text at the place from begin_text(). Most texts can stay as they are. */
+static void end_text(struct es_buffer *row, size_t len, bool is_quoted) {
+    char *text = row->chars + row->len;
 
-void cmd_csv_text(struct esdb_text text) {
-    if (row.len > ROW_PIECE) {
-        cmd_csv_print_header();
-        cmd_out_plain(cmd_stdout(), cmd_buffer_text(&row));
-        es_buffer_clear(&row);
+    is_quoted = is_quoted || needs_quotes((struct esdb_text){text, len});
+    if (!is_exact && begins_like_formula((struct esdb_text){text, len}))
+        len = prepend(text, len, '\'');
+    if (is_quoted) {
+        len = prepend(text, double_quotes(text, len), '"');
+        text[len++] = '"';
     }
-    put_text(&row, text, is_exact);
+    text[len++] = separator;
+    row->len += len;
 }
 
-void cmd_csv_number(uint64_t n) {
+static void put_text(struct es_buffer *row, struct esdb_text text, bool is_quoted) {
+    char *at = begin_text(row, text.len);
+
+    if (!at)
+        return;
+    if (text.len > 0) /* otherwise, text.at may be NULL */
+        memcpy(at, text.at, text.len);
+    end_text(row, text.len, is_quoted);
+}
+
+static void put_literal(struct es_buffer *row, struct esdb_text text) {
+    es_buffer_add_text(row, text);
+    es_buffer_add(row, &separator, 1);
+}
+
+void cmd_csv_text(struct es_buffer *row, struct esdb_text text) {
+    put_text(row, text, is_exact);
+}
+
+void cmd_csv_number(struct es_buffer *row, uint64_t n) {
     char digits[20];
 
-    put_literal((struct esdb_text){digits, cmd_put_number(digits, n)});
+    put_literal(row, (struct esdb_text){digits, cmd_put_number(digits, n)});
 }
 
-void cmd_csv_base64(struct esdb_text bytes) {
-    char *text = reserve(&scratch, fmt_base64_encoded_size(bytes.len) + 1);
+void cmd_csv_base64(struct es_buffer *row, struct esdb_text bytes) {
+    char *at = begin_text(row, fmt_base64_encoded_size(bytes.len));
 
-    cmd_csv_text((struct esdb_text){text, fmt_base64_encode(bytes.at, bytes.len, text)});
+    if (at)
+        end_text(row, fmt_base64_encode(bytes.at, bytes.len, at), is_exact);
 }
 
-static void put_string(struct esdb_text json) {
+static void put_string(struct es_buffer *row, struct esdb_text json) {
     struct fmt_json_value v = {json.at, json.len, '"', false};
-    char *text = reserve(&scratch, json.len);
+    char *at = begin_text(row, json.len);
     size_t len;
 
-    if (fmt_json_unescape(&v, text, &len) == 0)
-        cmd_csv_text((struct esdb_text){text, len});
+    if (!at)
+        return;
+    if (fmt_json_unescape(&v, at, &len) == 0)
+        end_text(row, len, is_exact);
     else
-        cmd_csv_text(json); /* a lone surrogate is not valid text */
+        cmd_csv_text(row, json); /* a lone surrogate is not valid text */
 }
 
-void cmd_csv_json(struct esdb_text json) {
+void cmd_csv_json(struct es_buffer *row, struct esdb_text json) {
     if (!json.at || (*json.at == 'n' && !is_exact))
-        put_literal(FMT_TEXT(""));
+        put_literal(row, FMT_TEXT(""));
     else if (*json.at == '"')
-        put_string(json);
+        put_string(row, json);
     else if (*json.at == '{' || *json.at == '[')
-        cmd_csv_text(json);
+        cmd_csv_text(row, json);
     else
-        put_literal(json);
+        put_literal(row, json);
 }
 
 /* ---- lines ---- */
@@ -156,6 +187,7 @@ void cmd_csv_clear_header(void) {
 
 void cmd_csv_add_column(struct esdb_text name) {
     put_text(&header, name, false);
+    cmd_buffer_text(&header); /* exits without memory */
 }
 
 /* After a lost connection, the client has the header from an earlier run. */
@@ -167,7 +199,11 @@ void cmd_csv_print_header(void) {
         print_line(&header);
 }
 
+struct es_buffer *cmd_csv_row(void) {
+    return &next_row;
+}
+
 void cmd_csv_end_row(void) {
     cmd_csv_print_header();
-    print_line(&row);
+    print_line(&next_row);
 }

@@ -25,10 +25,14 @@ void cmd_csv_print_header(void);
 
 /* ---- a row: one cell for each column, then its end ---- */
 
-void cmd_csv_text(struct esdb_text text);
-void cmd_csv_number(uint64_t n);
-void cmd_csv_base64(struct esdb_text bytes);
-void cmd_csv_json(struct esdb_text json); /* objects and arrays stay JSON; at == NULL: an empty cell */
+/* Returns the row that is printed next. If it grows long, it is printed in pieces. */
+struct es_buffer *cmd_csv_row(void);
 void cmd_csv_end_row(void);
+
+/* These add a cell to that row. Any thread may add cells to a buffer of its own, whose bytes can be added to the row later. */
+void cmd_csv_text(struct es_buffer *row, struct esdb_text text);
+void cmd_csv_number(struct es_buffer *row, uint64_t n);
+void cmd_csv_base64(struct es_buffer *row, struct esdb_text bytes);
+void cmd_csv_json(struct es_buffer *row, struct esdb_text json); /* objects and arrays stay JSON; at == NULL: empty */
 
 #endif

@@ -2,6 +2,7 @@
 #include "cmd/output/events.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,7 +49,7 @@ void cmd_output_allow_spread(void) {
 
 bool cmd_output_is_spread(void) {
     for (int i = 0; i < fields.count; i++)
-        if (cmd_field_is_spread(&fields.at[i]))
+        if (fields.at[i].is_spread)
             return true;
     return false;
 }
@@ -207,7 +208,7 @@ void cmd_print_prepare_header(void) {
     if (!cmd_csv_is_chosen())
         return;
     for (int i = 0; i < fields_or(CSV_FIELDS)->count; i++)
-        if (cmd_field_is_spread(&fields.at[i]))
+        if (fields.at[i].is_spread)
             cmd_spread_add_columns(&fields, i);
         else
             cmd_csv_add_column(fields.at[i].name);
@@ -215,7 +216,7 @@ void cmd_print_prepare_header(void) {
 
 void cmd_print_survey(const struct esdb_event *e) {
     for (int i = 0; i < fields.count; i++)
-        if (cmd_field_is_spread(&fields.at[i]))
+        if (fields.at[i].is_spread)
             cmd_spread_survey(&fields, i, e);
 }
 
@@ -420,23 +421,43 @@ static void print_table(struct cmd_out *out, const struct esdb_event *e) {
     cmd_out_add(out, &terminator, 1);
 }
 
-static void print_csv(const struct esdb_event *e) {
-    for (const struct es_event_column *f = fields.at; f < fields.at + fields.count; f++) {
-        char room[CMD_TIME_ROOM];
-        struct es_value v;
+/* Adds the cell of a field that is not spread. */
+static void add_cell(struct es_buffer *row, const struct esdb_event *e, const struct es_event_column *f) {
+    char room[CMD_TIME_ROOM];
+    struct es_value v;
 
-        if (f->path.field == TIME)
-            cmd_csv_text(cell(e, f, room));
-        else if (cmd_field_is_spread(f))
-            cmd_spread_add_cells(&fields, (int)(f - fields.at), e);
-        else if (is_binary(f, e) && e->data.at)
-            cmd_csv_base64(e->data);
-        else if (!es_column_value(f, e, &v))
-            cmd_csv_json(fmt_text(NULL));
-        else if (v.kind == ES_STRING && !v.stored)
-            cmd_csv_text(v.text);
-        else
-            cmd_csv_json(text_of(&v, room));
+    if (f->path.field == TIME)
+        cmd_csv_text(row, cell(e, f, room));
+    else if (is_binary(f, e) && e->data.at)
+        cmd_csv_base64(row, e->data);
+    else if (!es_column_value(f, e, &v))
+        cmd_csv_json(row, fmt_text(NULL));
+    else if (v.kind == ES_STRING && !v.stored)
+        cmd_csv_text(row, v.text);
+    else
+        cmd_csv_json(row, text_of(&v, room));
+}
+
+/* Returns false if the header lacks a column that the event needs. */
+static bool add_cells(struct es_buffer *row, const struct esdb_event *e, struct cmd_spread_cells *cells) {
+    for (int i = 0; i < fields.count; i++)
+        if (!fields.at[i].is_spread)
+            add_cell(row, e, &fields.at[i]);
+        else if (!cmd_spread_add_cells(i, e, cells, row))
+            return false;
+    return true;
+}
+
+/* The survey ends at the same position, but its events can still differ, as after a scavenge or with `now` in --select. */
+static void print_csv(const struct esdb_event *e) {
+    static struct cmd_spread_cells cells;
+
+    if (!add_cells(cmd_csv_row(), e, &cells)) {
+        cmd_buffer_text(cmd_csv_row()); /* exits if the cause is a lack of memory */
+        cmd_message("position %" PRIu64 ": the header has no column for a field of this event, because the selection "
+                    "changed while it was read; the output is incomplete",
+                    e->position);
+        exit(cmd_finish(ES_EXIT_INCOMPLETE));
     }
     cmd_csv_end_row();
 }

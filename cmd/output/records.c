@@ -72,7 +72,7 @@ static void print_row(struct esdb_text object, struct esdb_text *cells) {
     for (fmt_json_walk_init(&w, object); fmt_json_next_member(&w, &key, &value);)
         cells[column_of_key(key)] = value;
     for (uint32_t i = 0; i < table.columns.count; i++)
-        cmd_csv_json(cells[i]);
+        cmd_csv_json(cmd_csv_row(), cells[i]);
     cmd_csv_end_row();
 }
 

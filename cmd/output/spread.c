@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/output/column_names.h"
 #include "cmd/output/csv.h"
 #include "format/text/json_path.h"
 
@@ -17,56 +16,52 @@ struct spread {
     const struct es_event_column *field;
     struct esdb_text path; /* of the object */
     struct cmd_column_names columns;
-    struct esdb_text *cells; /* of the current row, by column; owned */
+    struct esdb_text *keys; /* by column: the member's key as it was first written; owned */
 };
 
 static struct spread *spreads; /* by number of the field */
 static size_t column_count, names_size;
 
-bool cmd_field_is_spread(const struct es_event_column *field) {
-    return es_column_path(field).len < field->name.len;
-}
-
 static struct spread *spread_of(const struct es_event_columns *fields, int i) {
-    assert(cmd_field_is_spread(&fields->at[i]));
+    assert(fields->at[i].is_spread);
     if (!spreads)
         spreads = cmd_alloc((size_t)fields->count * sizeof *spreads);
 
     struct spread *s = &spreads[i];
 
-    if (!s->fields)
+    if (!s->fields) {
         *s = (struct spread){.fields = fields, .field = &fields->at[i], .path = es_column_path(&fields->at[i])};
+        s->keys = cmd_alloc(CMD_COLUMNS_MAX * sizeof *s->keys);
+    }
     return s;
 }
 
 /* ---- the values of an event ---- */
 
 static bool is_path_syntax(struct esdb_text name) {
+    static const bool is_special[256] = {['.'] = true, [','] = true, ['['] = true, ['"'] = true, ['\0'] = true};
+
     for (size_t i = 0; i < name.len; i++)
-        if (strchr(".,[\"", name.at[i])) /* or NUL */
+        if (is_special[(unsigned char)name.at[i]])
             return true;
     return name.len == 0;
 }
 
-/* Returns the name of a member's column, which is valid until the next call. Quotes keep the member "a.b" apart from
- * the member b of a. */
-static struct esdb_text name_column(const struct spread *s, struct esdb_text key) {
-    static struct es_buffer name;
+/* Writes the name of a member's column, or without a key that of the value itself. Quotes keep the member "a.b" apart
+ * from the member b of a. */
+static void name_column(const struct spread *s, struct esdb_text key, struct es_buffer *name) {
+    es_buffer_clear(name);
+    es_buffer_add_text(name, s->path);
+    if (!key.at || es_buffer_add(name, ".", 1) != 0 || es_buffer_reserve(name, key.len) != 0)
+        return;
 
-    es_buffer_clear(&name);
-    es_buffer_add_text(&name, s->path);
-    es_buffer_add(&name, ".", 1);
-    if (es_buffer_reserve(&name, key.len) != 0)
-        return cmd_buffer_text(&name); /* exits */
-
-    char *end = name.chars + name.len;
+    char *end = name->chars + name->len;
     size_t len = fmt_json_decode(key, end, key.len);
 
     if (is_path_syntax((struct esdb_text){end, len}) || fmt_json_has_lone_surrogate(key))
-        es_buffer_add_text(&name, key);
+        es_buffer_add_text(name, key);
     else
-        name.len += len;
-    return cmd_buffer_text(&name);
+        name->len += len;
 }
 
 static bool is_binary_data(const struct spread *s, const struct esdb_event *e) {
@@ -87,72 +82,106 @@ static bool begins_with(const struct es_path *path, const struct es_path *start)
 
 /* Returns whether --fields names the member with this key, or without a key the value itself. Paths are compared,
  * because a name can be written with or without quotes. */
-static bool has_own_column(const struct spread *s, const struct esdb_text *key) {
+static bool has_own_column(const struct spread *s, struct esdb_text key) {
     const struct es_path *object = &s->field->path;
 
     for (int i = 0; i < s->fields->count; i++) {
         const struct es_path *p = &s->fields->at[i].path;
 
-        if (p->count != object->count + (key != NULL) || cmd_field_is_spread(&s->fields->at[i]) ||
-            !begins_with(p, object))
+        if (p->count != object->count + (key.at != NULL) || s->fields->at[i].is_spread || !begins_with(p, object))
             continue;
-        if (!key || (p->step[object->count].name.at && fmt_json_string_equal(*key, p->step[object->count].name)))
+        if (!key.at || (p->step[object->count].name.at && fmt_json_string_equal(key, p->step[object->count].name)))
             return true;
     }
     return false;
 }
 
-typedef void visit_value(struct spread *s, const struct esdb_event *e, struct esdb_text column, struct esdb_text value);
+#define NO_COLUMN UINT32_MAX
 
-/* Visits each member of the object, or else the value that is in its place, unless --fields names it. */
-static void visit_values(struct spread *s, const struct esdb_event *e, visit_value *visit) {
+/* An iterator over the members of the object, or else over the one value that is in its place, which has no key. */
+struct values {
+    struct fmt_json_walk members;
+    struct esdb_text other; /* that one value, until it is returned */
     struct esdb_text key, value;
-    struct fmt_json_walk w;
-    struct es_value v;
+    uint32_t column;       /* NO_COLUMN: there is none with this name, or no memory for the name */
+    struct es_buffer name; /* only valid with NO_COLUMN; the caller releases it */
+};
 
-    if (is_binary_data(s, e)) {
-        if (!has_own_column(s, NULL))
-            visit(s, e, s->path, e->data);
-        return;
+static struct values values_of(const struct spread *s, const struct esdb_event *e) {
+    struct values all = {.column = NO_COLUMN};
+    struct esdb_text object = FMT_TEXT("{}");
+    struct es_value v;
+    bool has_value = es_column_value(s->field, e, &v);
+
+    if (is_binary_data(s, e))
+        all.other = e->data;
+    else if (has_value && v.kind == ES_OBJECT)
+        object = v.text;
+    else if (has_value)
+        all.other = v.text;
+    fmt_json_walk_init(&all.members, object);
+    return all;
+}
+
+/* Sets the column of the current value. Returns false if --fields names the value. Most events have their members in the
+ * order of the columns, so the next column is tried before a name is made and looked up. */
+static bool find_column(const struct spread *s, struct values *v) {
+    uint32_t next = v->column == NO_COLUMN ? 0 : v->column + 1;
+
+    if (next < s->columns.count && fmt_text_equal(s->keys[next], v->key)) {
+        v->column = next;
+        return true;
     }
-    if (!es_column_value(s->field, e, &v))
-        return;
-    if (v.kind != ES_OBJECT) {
-        if (!has_own_column(s, NULL))
-            visit(s, e, s->path, v.text);
-        return;
+    if (has_own_column(s, v->key))
+        return false;
+    name_column(s, v->key, &v->name);
+    if (v->name.failed || !cmd_column_find(&s->columns, es_buffer_text(&v->name), &v->column))
+        v->column = NO_COLUMN;
+    return true;
+}
+
+/* Advances to the next value that --fields does not name. Returns false at the end. */
+static bool next_value(const struct spread *s, struct values *v) {
+    if (v->other.at) {
+        v->value = v->other;
+        v->other.at = NULL;
+        return find_column(s, v);
     }
-    for (fmt_json_walk_init(&w, v.text); fmt_json_next_member(&w, &key, &value);)
-        if (!has_own_column(s, &key))
-            visit(s, e, name_column(s, key), value);
+    while (fmt_json_next_member(&v->members, &v->key, &v->value))
+        if (find_column(s, v))
+            return true;
+    return false;
 }
 
 /* ---- the first pass ---- */
 
-static void note_column(struct spread *s, const struct esdb_event *e, struct esdb_text column, struct esdb_text value) {
-    uint32_t n;
-
-    (void)value;
-    if (cmd_column_find(&s->columns, column, &n))
-        return;
+static void add_column(struct spread *s, const struct esdb_event *e, struct esdb_text name, struct esdb_text key) {
     column_count++;
-    names_size += column.len;
+    names_size += name.len;
     if (column_count > CMD_COLUMNS_MAX || names_size > NAMES_SIZE_MAX) {
         cmd_message("position %" PRIu64 ": the table would have more than %u columns, or %u MiB of names; name the "
                     "columns in --fields, or use --output json",
                     e->position, CMD_COLUMNS_MAX, NAMES_SIZE_MAX >> 20);
         exit(cmd_finish(ES_EXIT_INVALID));
     }
-    cmd_column_add(&s->columns, column);
+    if (key.at)
+        key.at = memcpy(cmd_alloc(key.len), key.at, key.len);
+    s->keys[cmd_column_add(&s->columns, name)] = key;
 }
 
 void cmd_spread_survey(const struct es_event_columns *fields, int i, const struct esdb_event *e) {
-    visit_values(spread_of(fields, i), e, note_column);
+    struct spread *s = spread_of(fields, i);
+    struct values v = values_of(s, e);
+
+    while (next_value(s, &v))
+        if (v.column == NO_COLUMN)
+            add_column(s, e, cmd_buffer_text(&v.name), v.key);
+    es_buffer_release(&v.name);
 }
 
 static bool are_all_spread(const struct es_event_columns *fields) {
     for (int i = 0; i < fields->count; i++)
-        if (!cmd_field_is_spread(&fields->at[i]))
+        if (!fields->at[i].is_spread)
             return false;
     return true;
 }
@@ -160,37 +189,30 @@ static bool are_all_spread(const struct es_event_columns *fields) {
 void cmd_spread_add_columns(const struct es_event_columns *fields, int i) {
     struct spread *s = spread_of(fields, i);
 
-    assert(!s->cells);
     if (column_count == 0 && i == 0 && are_all_spread(fields))
         cmd_column_add(&s->columns, s->path);
     for (uint32_t n = 0; n < s->columns.count; n++)
         cmd_csv_add_column(s->columns.at[n]);
-    s->cells = cmd_alloc((s->columns.count + 1) * sizeof *s->cells);
 }
 
 /* ---- the second pass ---- */
 
-/* Both passes end at the same position, but they can still differ, as after a scavenge or with `now` in --select. */
-static void fill_cell(struct spread *s, const struct esdb_event *e, struct esdb_text column, struct esdb_text value) {
-    uint32_t n;
+bool cmd_spread_add_cells(int i, const struct esdb_event *e, struct cmd_spread_cells *cells, struct es_buffer *row) {
+    const struct spread *s = &spreads[i];
+    struct values v = values_of(s, e);
+    bool has_more;
 
-    if (!cmd_column_find(&s->columns, column, &n)) {
-        cmd_message("position %" PRIu64 ": the header has no column for a field of this event, because the selection "
-                    "changed while it was read; the output is incomplete",
-                    e->position);
-        exit(cmd_finish(ES_EXIT_INCOMPLETE));
-    }
-    s->cells[n] = value;
-}
-
-void cmd_spread_add_cells(const struct es_event_columns *fields, int i, const struct esdb_event *e) {
-    struct spread *s = spread_of(fields, i);
-
-    memset(s->cells, 0, s->columns.count * sizeof *s->cells);
-    visit_values(s, e, fill_cell);
+    memset(cells->by_column, 0, s->columns.count * sizeof *cells->by_column);
+    while ((has_more = next_value(s, &v)) && v.column != NO_COLUMN)
+        cells->by_column[v.column] = v.value;
+    row->failed |= v.name.failed;
+    es_buffer_release(&v.name);
+    if (has_more)
+        return false;
     for (uint32_t n = 0; n < s->columns.count; n++)
-        if (s->cells[n].at && is_binary_data(s, e))
-            cmd_csv_base64(s->cells[n]);
+        if (cells->by_column[n].at && is_binary_data(s, e))
+            cmd_csv_base64(row, cells->by_column[n]);
         else
-            cmd_csv_json(s->cells[n]);
+            cmd_csv_json(row, cells->by_column[n]);
+    return true;
 }

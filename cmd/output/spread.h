@@ -8,11 +8,8 @@
 #ifndef CMD_OUTPUT_SPREAD_H
 #define CMD_OUTPUT_SPREAD_H
 
-#include "cmd/output/out.h"
+#include "cmd/output/column_names.h"
 #include "libcore/options/columns.h"
-
-/* Returns whether a field ends in `[]`. */
-bool cmd_field_is_spread(const struct es_event_column *field);
 
 /* In these functions, `fields` is always the same, and its field number `i` is spread. */
 
@@ -22,7 +19,12 @@ void cmd_spread_survey(const struct es_event_columns *fields, int i, const struc
 /* Adds the columns to the header. If the table would have none, the first field gets one, so that each event has a row. */
 void cmd_spread_add_columns(const struct es_event_columns *fields, int i);
 
-/* The second pass: adds the cells to the row. Exits 9 if the header has no column for a member. */
-void cmd_spread_add_cells(const struct es_event_columns *fields, int i, const struct esdb_event *e);
+/* A thread's working memory for the second pass. */
+struct cmd_spread_cells {
+    struct esdb_text by_column[CMD_COLUMNS_MAX];
+};
+
+/* The second pass, in any thread: adds the cells to the row. Returns false if the header has no column for a member. */
+bool cmd_spread_add_cells(int i, const struct esdb_event *e, struct cmd_spread_cells *cells, struct es_buffer *row);
 
 #endif

@@ -214,7 +214,7 @@ static void print_csv(const struct esdb_tally_group *g) {
 
     fmt_json_walk_init(&w, (struct esdb_text){g->json.at, g->json.len - 1});
     while (fmt_json_next_member(&w, &key, &value))
-        cmd_csv_json(value);
+        cmd_csv_json(cmd_csv_row(), value);
     cmd_csv_end_row();
 }
 

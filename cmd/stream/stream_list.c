@@ -20,10 +20,10 @@ static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bo
         return;
     }
     if (cmd_csv_is_chosen()) {
-        cmd_csv_text(s->stream_id);
-        cmd_csv_number(s->count);
-        cmd_csv_number(s->first_version);
-        cmd_csv_number(s->last_version);
+        cmd_csv_text(cmd_csv_row(), s->stream_id);
+        cmd_csv_number(cmd_csv_row(), s->count);
+        cmd_csv_number(cmd_csv_row(), s->first_version);
+        cmd_csv_number(cmd_csv_row(), s->last_version);
         cmd_csv_end_row();
         return;
     }

@@ -36,16 +36,13 @@ static int find_field(struct esdb_text name, enum es_field *out, struct esdb_err
 }
 
 struct esdb_text es_column_path(const struct es_event_column *c) {
-    struct esdb_text path = c->name;
-
-    if (path.len >= 2 && strcmp(path.at + path.len - 2, "[]") == 0)
-        path.len -= 2;
-    return path;
+    return (struct esdb_text){c->name.at, c->name.len - (c->is_spread ? FMT_LEN("[]") : 0)};
 }
 
 /* Names need no quotes unless the path has an index, so that an imported column like Order Date is given as it is. */
 static int parse_column(struct es_event_column *c, const char *name, struct esdb_error *err) {
     c->name = fmt_text(name);
+    c->is_spread = fmt_text_ends(c->name, "[]");
 
     size_t len = strcspn(name, ".["), path_len = es_column_path(c).len;
     enum es_path_syntax syntax = memchr(name, '[', path_len) ? ES_PATH_JQ : ES_PATH_NAMES;

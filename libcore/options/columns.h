@@ -8,6 +8,7 @@
 
 struct es_event_column {
     struct esdb_text name; /* followed by a NUL */
+    bool is_spread;        /* the name ends in `[]`, which stands for each member of the object at the path */
     struct es_path path;
 };
 
@@ -24,7 +25,7 @@ void es_columns_release(struct es_event_columns *c);
 
 bool es_columns_have(const struct es_event_columns *c, struct esdb_text name);
 
-/* Returns the name without the `[]` at its end, which stands for each member of the object at that path. */
+/* Returns the name without the `[]` at its end. */
 struct esdb_text es_column_path(const struct es_event_column *c);
 
 /* Finds the value in an event. Returns false if there is none, and for ES_FIELD_TIME. */
