@@ -112,8 +112,7 @@ struct answer {
     struct cmd_progress progress;
     uint64_t end; /* of the store, for the progress; 0: none is shown */
     bool explains, explains_in_json;
-    unsigned threads;  /* 0: one per core */
-    bool prints_lines; /* events as esdb_event_json() writes them */
+    unsigned threads; /* 0: one per core */
     uint64_t count, begin_us;
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
@@ -279,8 +278,8 @@ static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_ar
         return cmd_count_by_add(a->tally, e, prepared, err);
     if (a->ranks_events)
         return cmd_top_events_add(e, err);
-    if (prepared.len > 0 && a->prints_lines)
-        cmd_out_add(cmd_stdout(), prepared.at, prepared.len);
+    if (prepared.len > 0 && !a->transform.jq)
+        cmd_print_prepared(cmd_stdout(), prepared);
     else if (prepared.len > 0 && es_jq_is_idle(a->transform.jq))
         cmd_print_transformed(cmd_stdout(), e, prepared);
     else if (!is_silent(a))
@@ -290,11 +289,10 @@ static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_ar
 
 static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_cursor *merged) {
     const struct cmd_out *out = cmd_stdout();
+    enum es_scan_purpose purpose = ES_SCAN_EVENTS;
     const void *subject = NULL;
 
-    a->prints_lines = !is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color;
     a->transform = (struct es_scan_transform){cmd_native_transform(), cmd_log_time()};
-    enum es_scan_purpose purpose = a->prints_lines ? ES_SCAN_JSON : ES_SCAN_EVENTS;
     if (a->tally) {
         purpose = ES_SCAN_TALLY;
         subject = a->tally;
@@ -302,9 +300,15 @@ static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_curs
         purpose = ES_SCAN_JQ;
         subject = &a->transform;
     }
+    if (merged) /* it formats nothing, because a prepared line would double the room that an open archive takes */
+        es_archive_cursor_use_threads(merged, a->threads, purpose, subject);
+    if (!is_silent(a) && cmd_fields_preparer()) {
+        purpose = ES_SCAN_CUSTOM;
+        subject = cmd_fields_preparer();
+    } else if (!is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color) {
+        purpose = ES_SCAN_JSON;
+    }
     es_cursor_use_threads(stored, a->threads, purpose, subject);
-    if (merged) /* a prepared line would double the room that an open archive takes */
-        es_archive_cursor_use_threads(merged, a->threads, subject ? purpose : ES_SCAN_EVENTS, subject);
 }
 
 /* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */

@@ -1,6 +1,7 @@
 /* events.c: see events.h. */
 #include "cmd/output/events.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 #include "cmd/output/transform.h"
 #include "format/text/json.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/ops/scanning.h"
 #include "libcore/options/columns.h"
 #include "libcore/options/common_options.h"
 
@@ -539,4 +541,61 @@ void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
         print_fields(out, e);
     else
         print_line(out, e);
+}
+
+/* ---- formatting in the threads that read ahead ---- */
+
+/* Many columns can make the output far larger than the events. A thread fills its buffer up to about this size, and leaves
+ * further events to cmd_print_event(). */
+#define PREPARED_MAX (4u << 20)
+
+/* Returns a size that is enough for the fields as JSON, or 0 if the thread should leave the event alone. */
+static size_t room_to_prepare(const struct esdb_event *e, const struct es_buffer *prepared) {
+    uint64_t room = (uint64_t)fields.count * esdb_event_json_room(e);
+
+    for (int i = 0; i < fields.count; i++)
+        room += 6 * fields.at[i].name.len; /* each byte may need an escape */
+    return prepared->len + room <= PREPARED_MAX ? (size_t)room : 0;
+}
+
+static void prepare_csv(const void *context, void *cells, const struct esdb_event *e, struct es_buffer *prepared) {
+    size_t begin = prepared->len;
+
+    (void)context;
+    if (room_to_prepare(e, prepared) > 0 && !add_cells(prepared, e, cells))
+        prepared->len = begin; /* print_csv() reports it */
+}
+
+static void prepare_fields(const void *context, void *state, const struct esdb_event *e, struct es_buffer *prepared) {
+    size_t room = room_to_prepare(e, prepared);
+
+    (void)context;
+    (void)state;
+    if (room == 0 || es_buffer_reserve(prepared, room) != 0)
+        return;
+
+    struct cmd_out line = {.fd = -1, .at = prepared->chars + prepared->len, .room = room, .full = room};
+
+    print_fields(&line, e);
+    assert(!line.failed); /* it never became full, and so was never written */
+    prepared->len += line.len;
+}
+
+const struct es_preparer *cmd_fields_preparer(void) {
+    static const struct es_preparer csv = {.prepare = prepare_csv, .state_size = sizeof(struct cmd_spread_cells)};
+    static const struct es_preparer json = {.prepare = prepare_fields};
+    const struct cmd_out *out = cmd_stdout();
+
+    if (cmd_csv_is_chosen())
+        return &csv;
+    return format == ES_OUTPUT_JSON && has_fields && !out->terminal && !out->color ? &json : NULL;
+}
+
+void cmd_print_prepared(struct cmd_out *out, struct esdb_text prepared) {
+    if (cmd_csv_is_chosen()) {
+        es_buffer_add_text(cmd_csv_row(), prepared);
+        cmd_csv_end_row();
+    } else {
+        cmd_out_add(out, prepared.at, prepared.len);
+    }
 }

@@ -45,6 +45,13 @@ esdb_jq *cmd_native_transform(void);
 /* cmd_print_event(), given what such a thread has made of the event. */
 void cmd_print_transformed(struct cmd_out *out, const struct esdb_event *e, struct esdb_text lines);
 
+/* Returns what lets such threads format CSV, TSV and the JSON of --fields; NULL for other output. */
+struct es_preparer;
+const struct es_preparer *cmd_fields_preparer(void);
+
+/* cmd_print_event(), given what that preparer or ES_SCAN_JSON has made of the event. */
+void cmd_print_prepared(struct cmd_out *out, struct esdb_text prepared);
+
 /* Call after the options: checks them, and starts the program of --jq. Exits if that fails. */
 void cmd_print_begin(void);
 

@@ -41,6 +41,8 @@ static void parse_only_for(const esdb_tally *t, const struct es_filter *f) {
 static struct es_preparer preparer_for(enum es_scan_purpose purpose, const void *subject) {
     if (purpose == ES_SCAN_TALLY)
         return es_tally_preparer(subject);
+    if (purpose == ES_SCAN_CUSTOM)
+        return *(const struct es_preparer *)subject;
     if (purpose == ES_SCAN_JQ)
         return (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
     return (struct es_preparer){.prepare = purpose == ES_SCAN_JSON ? prepare_json : NULL};

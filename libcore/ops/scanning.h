@@ -3,12 +3,14 @@
 #define ES_OPS_SCANNING_H
 
 #include "libcore/esdb.h"
+#include "libcore/query/preparer.h"
 
 enum es_scan_purpose {
     ES_SCAN_EVENTS,
-    ES_SCAN_JSON,  /* events are prepared as lines of JSON */
-    ES_SCAN_TALLY, /* for es_tally_add_or_defer() */
-    ES_SCAN_JQ,    /* as the output of a native jq program; a single newline if there is none */
+    ES_SCAN_JSON,   /* events are prepared as lines of JSON */
+    ES_SCAN_TALLY,  /* for es_tally_add_or_defer() */
+    ES_SCAN_JQ,     /* as the output of a native jq program; a single newline if there is none */
+    ES_SCAN_CUSTOM, /* by a preparer of the caller */
 };
 
 struct es_scan_transform {
@@ -17,8 +19,8 @@ struct es_scan_transform {
 };
 
 /* Call before the first event. If the cursor turns out to scan much of the log forwards, or to read long named streams,
- * so many threads (0: one per core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally
- * or es_scan_transform of the purpose, is borrowed until the cursor is closed. */
+ * so many threads (0: one per core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally,
+ * es_scan_transform or es_preparer of the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 
 /* The same for the archives of a cursor with ESDB_ON_DEMAND. */

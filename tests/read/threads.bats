@@ -45,6 +45,7 @@ all_agree() {
 @test "threads change nothing, in plain and in compressed segments" {
     all_agree
     agree --all --count-by type --sum .data.note
+    agree --all --fields 'time,data.note,data[]' --output csv
     agree --all --fields position --until "$(esdb-read --all --from 25000 -n 1 --fields epoch_us | tr -dc 0-9)"
     assert_equal "$(esdb-read --all --count --match '{"data":{"note":"a gate"}}' --threads 8)" \
         "$(esdb-read --all | grep -c 'a g')"
