@@ -55,10 +55,13 @@ def shell(command: str) -> str:
     return result.stdout
 
 
-def timed(command: str) -> tuple[float, float]:
+def timed(command: str, before: str, answer: str) -> tuple[float, float]:
+    """Returns the seconds that the command takes, and the last number that it and `answer` print. The other commands are not timed."""
+    shell(before)
     start = time.perf_counter()
     output = shell(command)
-    return time.perf_counter() - start, float(re.findall(r"[0-9]+(?:\.[0-9]+)?", output)[-1])
+    seconds = time.perf_counter() - start
+    return seconds, float(re.findall(r"[0-9]+(?:\.[0-9]+)?", output + shell(answer))[-1])
 
 
 def make_interleaved() -> None:
@@ -85,12 +88,12 @@ def make_stores(lines: int, seed: int) -> None:
     os.environ["ID"] = json.loads(shell("head -n 1 web2.log"))["request_id"]
 
 
-def compare(ours: str, theirs: str, rounds: int) -> float:
+def compare(ours: str, theirs: str, rounds: int, before: str = "", answers: tuple[str, str] = ("", "")) -> float:
     """Returns how many times as fast our command is, as the median of interleaved rounds."""
     ratios = []
     for _ in range(rounds):
-        our_time, our_answer = timed(ours)
-        their_time, their_answer = timed(theirs)
+        our_time, our_answer = timed(ours, before, answers[0])
+        their_time, their_answer = timed(theirs, before, answers[1])
         if our_answer != their_answer:
             sys.exit(f"the answers differ: {our_answer} from {ours}, {their_answer} from {theirs}")
         ratios.append(their_time / our_time)

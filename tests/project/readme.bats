@@ -159,7 +159,7 @@ README.md: no link to docs/d.md'
     sed -n 's/^|.* | `\([a-z0-9:-]*\)` |$/\1/p' "$page" >rows
     [ -s rows ]
     while read -r row; do
-        [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,{,big_,archived_}questions.py} ||
+        [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,pipes.py,{,big_,archived_}questions.py} ||
             fail "no benchmark measures $row"
     done <rows
     sed -n '/^## Speed/,/^## /{/^| Disk space/d; /^| [A-Z0-9]/p}' "$REPO/README.md" >rows
@@ -186,13 +186,15 @@ README.md: no link to docs/d.md'
 {"name":"bulk","peer":"nats","unit":"ev/s","measured":200100,"remark":"not durable"}
 {"name":"bulk","peer":"redis","unit":"ev/s","measured":54321,"remark":""}
 {"name":"read","unit":"ev/s","measured":10,"floor":20,"kind":"min"}
+{"name":"pipes-memory","unit":"MB","measured":1234,"floor":null,"kind":"max"}
 {"met":1,"missed":0}
 END
     run diff "$REPO/docs/reference/performance.md" page.md
     assert_line '> Measured on 4 cores of Some CPU, Linux 6.1.0, xfs, on 2026-01-02.'
     assert_line '> | Import 1,000,000 events from a file | 1,230,000 events/s | SQLite: 98,800 events/s, Redis: 54,300 events/s | `bulk` |'
     assert_line '> | Print 1,000,000 events into a pipe | 10 events/s (slower) | cat: 20 events/s | `read` |'
-    assert_equal "$(grep -c '^> .' <<<"$output")" 3
+    assert_line --partial ' | 1,230 MB | nothing | `pipes-memory` |'
+    assert_equal "$(grep -c '^> .' <<<"$output")" 4
 }
 
 @test "the list of peers in esdb-raftd(8) is valid" {
