@@ -5,7 +5,8 @@ import os
 import re
 import struct
 
-SWITCHES = ('hangs', 'full', 'skew_s', 'bad_inode', 'bad_from', 'bad_to')
+SWITCHES = ('hangs', 'full', 'skew_s', 'bad_inode', 'bad_from', 'bad_to',
+            'slow_syncs', 'slow_others', 'delay_min_ms', 'delay_max_ms', 'seed', 'delayed')
 SMALL_SEGMENTS = 'segment_size: 65536'
 
 
@@ -19,6 +20,10 @@ class Machine:
         with open(self.path, 'r+b', buffering=0) as out:
             for name, value in values.items():
                 os.pwrite(out.fileno(), struct.pack('q', value), 8 * SWITCHES.index(name))
+
+    def get(self, name: str) -> int:
+        with open(self.path, 'rb') as switches:
+            return struct.unpack_from('q', switches.read(), 8 * SWITCHES.index(name))[0]
 
     def repair(self):
         self.set(**dict.fromkeys(SWITCHES, 0))
