@@ -36,7 +36,7 @@ const char *rd_condition_text(enum rd_condition c) {
 static bool has_leader(const struct rd_host *host) {
     if (host->leads)
         return host->ready;
-    return host->leader != 0 && es_monotonic_ms() - host->led_at <= 2 * host->config->election_timeout_ms;
+    return host->leader != 0 && es_monotonic_ms() - host->led_at <= 2 * rep_election_ms(host->driver);
 }
 
 enum rd_condition rd_own_condition(const struct rd_health *h) {

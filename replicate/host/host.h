@@ -9,6 +9,7 @@
 #include "libcore/os/clock.h"
 #include "replicate/common/node_config.h"
 #include "replicate/host/findings.h"
+#include "replicate/raft/slow_disk.h"
 #include "replicate/storage/disk_probe.h"
 #include "replicate/storage/node_log.h"
 #include "replicate/storage/node_store.h"
@@ -39,13 +40,15 @@ struct rd_disk_watch {
     /* When a sync of the log and a probe were asked for. The thread resets them to 0, so that a busy event loop does
      * not make the disk seem slow. */
     _Atomic uint64_t sync_since, probe_since;
+    struct rep_sync_times times;
+    unsigned slow_in_a_row; /* syncs that took a large part of election_timeout */
     bool stalled, hangs;
     int code;      /* of the latest probe */
     bool has_room; /* according to it */
     struct {
         uv_work_t work;
         bool running;
-        uint64_t began, available;
+        uint64_t began, took_ms, available;
         int code;
     } probe;
 };
@@ -141,10 +144,12 @@ struct rep_disk rd_disk(struct rd_host *host);
 /* ---- disk_watch.c ---- */
 
 void rd_disk_watch_tick(struct rd_host *host);
+/* Records the duration of a sync that has succeeded. It may be called from an action of the driver. */
+void rd_note_sync(struct rd_host *host, uint64_t ms);
 /* Tells the driver if a stall has begun or ended. Call it before any event that may change the term. */
 void rd_note_stall(struct rd_host *host);
 bool rd_is_syncing(const struct rd_host *host); /* the log */
-/* Returns whether the disk is stalled right now. disk.stalled does not change within a burst of messages. */
+/* Returns whether a sync has been outstanding for so long that the event loop must not wait for the sync lock. */
 bool rd_sync_is_overdue(const struct rd_host *host);
 /* Returns why the disk makes this node unfit to lead: "this node's disk hangs". NULL: it does not. */
 const char *rd_disk_trouble(const struct rd_host *host);

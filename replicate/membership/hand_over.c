@@ -101,7 +101,7 @@ bool rd_hand_over(struct rd_members *m, const char *reason, rd_suits_fn *suits, 
         return false;
     h->tried = successor;
     h->tried_term = m->host->term;
-    h->again_at = now + m->config->election_timeout_ms + PAUSE_MS;
+    h->again_at = now + rep_election_ms(m->host->driver) + PAUSE_MS;
     announce(m, rd_member_name(m, successor), reason);
     return rd_transfer(m, successor) == 0;
 }

@@ -137,8 +137,11 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
         return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
     if (m->cluster.has_proofs && version < RD_VERSION_UPKEEP)
         return "runs an earlier version, but proofs are turned on (install this version of esdb-raftd there)";
-    *p = (struct rd_peer){
-        .incarnation = incarnation, .heard = es_monotonic_ms(), .version = version, .told_removed = p->told_removed};
+    *p = (struct rd_peer){.incarnation = incarnation,
+                          .heard = es_monotonic_ms(),
+                          .version = version,
+                          .sync_ms = version >= RD_VERSION_SYNC_TIME ? p->sync_ms : 0,
+                          .told_removed = p->told_removed};
     if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately; if it was lost before a recovery, see its log; otherwise " ES_SPLIT_PROCEDURE;

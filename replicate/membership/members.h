@@ -21,6 +21,7 @@ struct rd_peer {
     uint64_t heard;               /* arrival time of its latest message */
     uint64_t match, advanced_at;  /* on the leader: the last frame that it has confirmed, and when it last kept up */
     uint64_t can_write_until;     /* on the leader: how long its word that its disk can write is relied on */
+    uint64_t sync_ms;             /* how long it says that its syncs take; 0: it has not told */
     bool reports_removal;         /* it says that this node was removed */
     unsigned version;             /* of the protocol, when it introduced itself */
     bool told_removed;            /* the last introduction sent to it said that it was removed */
@@ -81,6 +82,10 @@ struct rd_members {
     bool has_only_archive[REP_SERVERS_MAX]; /* it responds, and the others may have yet to copy one of its archives */
     struct rd_cluster_events cluster;
     struct rd_hand_over hand_over;
+    struct {
+        uint64_t told_at;    /* when the peers were last told how long this node's syncs take */
+        uint64_t allowed_ms; /* as last passed to rep_allow_for_syncs */
+    } sync_time;
     struct rd_other_history other;
     enum rd_stop_cause stop_cause;
     uint64_t save_book_at; /* when to try again; 0: it is saved */
@@ -212,6 +217,13 @@ bool rd_hand_over(struct rd_members *m, const char *reason, rd_suits_fn *suits, 
 bool rd_hand_over_for_disk(struct rd_members *m); /* if there is an rd_disk_trouble */
 void rd_hand_over_tick(struct rd_members *m);
 const char *rd_hand_over_take(struct rd_members *m, const struct rd_message *in);
+
+/* ---- election_timeout.c ---- */
+
+/* Call it periodically, and before rep_tick, since a slow sync may just have used up the old time-out. */
+void rd_election_timeout_tick(struct rd_members *m);
+void rd_sync_time_tell(struct rd_members *m); /* at once; it may be called from an action of the driver */
+const char *rd_sync_time_take(struct rd_members *m, const struct rd_message *in);
 
 /* ---- member_changes.c ---- */
 

@@ -23,6 +23,7 @@ enum rd_message_type {
     RD_TIME = 45,
     RD_REPORT_FINDINGS = 46,
     RD_DISK = 42,         /* header only: 1 if the sender's disk can write, otherwise 0 */
+    RD_SYNC_TIME = 47,    /* header only: how many milliseconds the sender expects a sync to take */
     RD_CALL = 52,         /* 16 the request, as text */
     RD_REPLY = 53,        /* 16 i32 code; 20 text */
     RD_FOUNDING = 54,     /* founding.h */

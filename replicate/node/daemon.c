@@ -9,7 +9,7 @@
 #include "replicate/net/handshake.h"
 
 #define HOUSEKEEPING_MS 50
-#define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor */
+#define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor, on fast disks */
 #define STUCK_MS 10000 /* how long replaced segments stay open for a follower that makes no progress */
 
 /* ---- shutdown ---- */
@@ -43,7 +43,9 @@ static void close_handles(void *daemon) {
 
 static void sync_work(uv_work_t *work) {
     struct rd_daemon *d = work->data;
+    uint64_t began = es_monotonic_ms();
     d->sync_code = rd_log_sync(d->host.log, &d->synced_upto, &d->sync_error);
+    d->sync_took_ms = es_monotonic_ms() - began;
     d->host.disk.sync_since = 0;
 }
 
@@ -58,6 +60,7 @@ static void sync_done(uv_work_t *work, int status) {
         rd_stop_with(&d->host, d->sync_code, &d->sync_error); /* nothing acknowledged depends on it */
         return;
     }
+    rd_note_sync(&d->host, d->sync_took_ms);
     rd_act(&d->host, rep_persisted(d->host.driver, es_monotonic_ms(), d->synced_upto, d->sync_epoch));
     rd_note_stall(&d->host);
 }
@@ -112,11 +115,23 @@ static void new_role(struct rd_daemon *d, const struct rep_action *a) {
     rd_reads_role(&d->reads);
 }
 
+/* This may be the first sync to meet a disk that has become slow. The candidate must hear of that before its further
+ * requests keep the event loop busy, each with another sync. */
+static int save_vote(struct rd_daemon *d, const struct rep_action *a) {
+    uint64_t began = es_monotonic_ms();
+    int rc = rd_log_save(d->host.log, a->term, a->vote, d->host.err);
+    if (rc < 0)
+        return rc;
+    rd_note_sync(&d->host, es_monotonic_ms() - began);
+    rd_sync_time_tell(&d->members);
+    return 0;
+}
+
 static int act(struct rd_daemon *d, const struct rep_action *a) {
     int rc = 0;
     switch (a->type) {
     case REP_ACT_SAVE:
-        return rd_log_save(d->host.log, a->term, a->vote, d->host.err);
+        return save_vote(d, a);
     case REP_ACT_CUT:
         rd_say(&d->host, "truncating uncommitted entries from frame %llu", (unsigned long long)a->index);
         return rd_log_cut(d->host.log, a->index, d->host.err);
@@ -199,6 +214,7 @@ static void ticked(uv_timer_t *timer) {
     struct rd_daemon *d = timer->data;
     const struct rep_disk disk = rd_disk(&d->host);
     rd_note_stall(&d->host);
+    rd_election_timeout_tick(&d->members);
     if (d->host.stopping || !rep_may_lead(d->host.driver, &disk)) {
         if (!d->host.stopping)
             uv_timer_start(&d->tick, ticked, HOUSEKEEPING_MS, 0);
@@ -297,6 +313,7 @@ static void housekeeping(uv_timer_t *timer) {
         keep_trail(&d->host);
     if (!d->host.stopping)
         rd_fetch_tick(d->fetch);
+    rd_election_timeout_tick(&d->members);
     if (d->host.stopping)
         return;
     rd_disk_watch_tick(&d->host);
@@ -346,7 +363,8 @@ static void got_signal(uv_signal_t *handle, int number) {
         return;
     }
     d->host.leaving = true;
-    d->leave_deadline = es_monotonic_ms() + LEAVE_MS;
+    uint64_t for_slow_disks_ms = rep_election_ms(d->host.driver) - d->host.config->election_timeout_ms;
+    d->leave_deadline = es_monotonic_ms() + LEAVE_MS + for_slow_disks_ms;
     if (rd_transfer(&d->members, rd_successor(&d->members, NULL, NULL)) != 0)
         d->leave_deadline = 0; /* no node can take over */
 }

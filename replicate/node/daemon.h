@@ -55,7 +55,7 @@ struct rd_daemon {
     /* the threads */
     uv_work_t sync, seal;
     bool syncing, dirty; /* there are writes after the start of the last sync */
-    uint64_t epoch, sync_epoch, synced_upto;
+    uint64_t epoch, sync_epoch, synced_upto, sync_took_ms;
     int sync_code;
     struct esdb_error sync_error;
 };

@@ -20,6 +20,7 @@ static size_t size_max(void *context, unsigned type) {
         [RD_COMMITTED] = RD_COMMITTED_SIZE,
         [RD_TRANSFER] = REP_MESSAGE_HEAD,
         [RD_DISK] = REP_MESSAGE_HEAD,
+        [RD_SYNC_TIME] = REP_MESSAGE_HEAD,
         [RD_BOOK] = REP_MESSAGE_HEAD + RD_ROSTER_TEXT_MAX,
         [RD_PROBE] = RD_PROBE_SIZE,
         [RD_REPORT] = RD_REPORT_HEAD + RD_REPORT_ERROR_SIZE - 1,
@@ -75,6 +76,8 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
         return NULL;
     case RD_DISK:
         return rd_hand_over_take(&d->members, in);
+    case RD_SYNC_TIME:
+        return rd_sync_time_take(&d->members, in);
     case RD_ARCHIVE_STATUS:
     case RD_ASK_ARCHIVE:
     case RD_ARCHIVE_CHUNK:

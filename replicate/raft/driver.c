@@ -62,7 +62,7 @@ int rep_driver_open(const struct rep_options *options, const struct rep_log *log
     raft_set_heartbeat_timeout(&d->raft, d->options.heartbeat_ms);
     /* The leader then requests it again, which costs nothing. With a much longer interval, an installation that started
      * before the leader sealed another segment would never finish: libraft takes the answers to its heartbeats for
-     * answers to an older installation. */
+     * answers to an older installation. So it does not grow with the election time-out on slow disks. */
     raft_set_install_snapshot_timeout(&d->raft, 5 * d->options.election_ms);
     raft_set_max_inflight_entries(&d->raft, REP_APPEND_FRAMES_MAX);
     *out = d;

@@ -22,6 +22,7 @@
  *   install.c       catching up by segments, which libraft sees as installing a snapshot
  *   probe.c         confirmation of leadership for linearizable reads
  *   full_disk.c     a disk that is full, or stalled
+ *   slow_disk.c     the election time-out on slow disks, with a header of its own
  *   message.c       the encoding of messages */
 #ifndef REP_RAFT_DRIVER_H
 #define REP_RAFT_DRIVER_H
@@ -56,7 +57,7 @@ struct rep_server {
 struct rep_options {
     uint64_t id;
     const char *address;
-    unsigned election_ms;  /* 0: 200 */
+    unsigned election_ms;  /* 0: 200; slow disks lengthen it (slow_disk.h) */
     unsigned heartbeat_ms; /* 0: 25 */
     unsigned seed;         /* seed for the randomized timeouts */
 };

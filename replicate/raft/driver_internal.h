@@ -12,6 +12,7 @@
 #include <raft.h>
 
 #include "replicate/raft/driver.h"
+#include "replicate/raft/slow_disk.h"
 
 #define REP_PENDING_MAX 4096u /* undecided submissions: uncommitted entries must fit into the memory of peers */
 #define REP_UNCOMMITTED_MAX 4096u

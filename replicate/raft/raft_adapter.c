@@ -514,7 +514,7 @@ int rep_step_vote(struct rep_driver *d, uint64_t peer, const struct rep_message 
                                                       .pre_vote = m->vote.pre};
     if (self) { /* a vote request changes no membership, so the pointer stays valid */
         self->role = RAFT_VOTER;
-        if (d->now - d->heard >= d->options.election_ms) /* libraft would let a standby believe in a leader forever */
+        if (d->now - d->heard >= rep_election_ms(d)) /* libraft would let a standby believe in a leader forever */
             message.request_vote.disrupt_leader = true;
     }
     int rc = receive(d, peer, &message);

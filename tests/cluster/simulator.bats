@@ -33,6 +33,13 @@ seeds() {
     assert_output --partial ' 0 violations;'
 }
 
+@test "clusters with slow disks keep their leader, replace a lost one in time, and return to the configured time-out" {
+    run "$sim" --seeds "$(seeds 200)" --sync-ms 300 --failover-ms 15000
+    assert_success
+    run "$sim" --seeds "$(seeds 200)" --first 200 --sync-ms 2000 --failover-ms 90000
+    assert_success
+}
+
 @test "a leader that has ended a segment on a full disk postpones a promotion instead of stopping" {
     run "$sim" --store disk --directory "$shm" --first 200392 --seeds 1
     assert_success

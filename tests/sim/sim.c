@@ -1,9 +1,10 @@
 /* The simulator's time, nodes, clients and faults, and its command line:
  *
  *   sim [--store memory|disk] [--seeds N] [--first SEED] [--jobs N] [--stop N] [--trace] [--directory DIR]
+ *       [--sync-ms N --failover-ms N]
  *
  * Runs N seeds, prints statistics and the seeds per second. A violation is printed with its seed and gives exit
- * status 1. Stops after --stop (5) violations. The same seed gives the same run. */
+ * status 1. Stops after --stop (5) violations. The same seed gives the same run. slow_disks.c explains the last two options. */
 #include "tests/sim/sim.h"
 
 #include <errno.h>
@@ -158,7 +159,7 @@ static void begin_sync(struct sim_node *n) {
         return;
     n->syncing = true;
     n->dirty = false;
-    uint64_t ms = 1 + sim_below(s, n->sync_ms + 1);
+    uint64_t ms = 1 + sim_below(s, n->sync_ms + 1) + n->slow.sync_ms;
     if (s->faults.slow_disk && !s->healing && sim_chance(s, 300))
         ms += sim_below(s, 600);
     sim_schedule(s, s->now + ms, SIM_SYNC_END, n->number, n->boot, n->epoch, NULL);
@@ -455,6 +456,7 @@ static bool act(struct sim_node *n, const struct rep_action *a) {
         sim_trace(s, "node %u saves term %llu vote %llu", n->number + 1, (unsigned long long)a->term,
                   (unsigned long long)a->vote);
         rc = s->ops->save(n->store, a->term, a->vote);
+        sim_wait_for_syncs(n, 1);
         break;
     case REP_ACT_CUT:
         sim_trace(s, "node %u cuts at %llu", n->number + 1, (unsigned long long)a->index);
@@ -464,6 +466,7 @@ static bool act(struct sim_node *n, const struct rep_action *a) {
         if (a->index <= oracle_published(n))
             sim_violation(s, "node %u cuts %llu, which it has published", n->number + 1, (unsigned long long)a->index);
         rc = s->ops->cut(n->store, a->index);
+        sim_wait_for_syncs(n, 4);
         break;
     case REP_ACT_APPEND:
         sim_trace(s, "node %u appends %llu .. %llu of term %llu", n->number + 1,
@@ -903,6 +906,12 @@ static void choose_faults(struct sim *s) {
 
 static void watch(struct sim *s) {
     sim_schedule(s, s->now + WATCH_MS, SIM_WATCH, 0, 0, 0, NULL);
+    if (s->slow.stage != SIM_NOT_SLOW) {
+        sim_watch_slow_disks(s);
+        return;
+    }
+    if (s->slow.sync_ms && !s->outage.planned)
+        sim_vary_timeouts(s);
     sim_watch_disks(s);
     struct sim_node *leader = some_leader(s);
     const struct rep_server *members;
@@ -953,6 +962,7 @@ static void happen(struct sim *s, struct sim_queue_entry *e) {
     case SIM_TICK:
         if (n->up && e->a == n->boot && n->tick_at <= s->now) {
             const struct rep_disk disk = sim_disk(n);
+            sim_follow_disks(n);
             n->tick_at = 0;
             if (!rep_may_lead(n->driver, &disk)) {
                 n->tick_at = s->now + 50;
@@ -1055,6 +1065,39 @@ static void first_commit(struct sim *s) {
         oracle_begin(s, &f); /* up to the membership that all begin with */
 }
 
+static void advance(struct sim *s) {
+    struct sim_queue_entry e = take(s);
+    s->now = e.at;
+    if (!s->healing && s->now > FAULTY_MS && !s->outage.victim)
+        heal(s);
+    happen(s, &e);
+}
+
+static void run_until_level(struct sim *s, uint64_t deadline) {
+    uint64_t looked = 0;
+    while (!s->failed && s->queued) {
+        advance(s);
+        if (s->healing && s->now > looked + 50) {
+            looked = s->now;
+            if (level(s))
+                break;
+            if (s->now > deadline)
+                sim_violation(s, "the nodes do not get level");
+        }
+    }
+}
+
+static void run_on_slow_disks(struct sim *s) {
+    for (uint64_t calm_at = s->now + 2000; !s->failed && s->now < calm_at;) /* pauses and late messages end */
+        advance(s);
+    run_until_level(s, s->now + HEALED_MS);
+    if (!s->failed)
+        sim_slow_down(some_leader(s));
+    while (!s->failed && s->slow.stage != SIM_SLOW_OVER)
+        advance(s);
+    run_until_level(s, s->now + HEALED_MS);
+}
+
 static bool run_seed(struct sim *s) {
     set_up(s);
     first_commit(s);
@@ -1062,25 +1105,13 @@ static bool run_seed(struct sim *s) {
         start(&s->node[i]);
     sim_schedule(s, 1, SIM_CLIENT, 0, 0, 0, NULL);
     sim_schedule(s, 1, SIM_OPERATOR, 0, 0, 0, NULL);
-    if (s->worn)
+    if (s->worn || s->slow.sync_ms)
         sim_schedule(s, 1, SIM_WATCH, 0, 0, 0, NULL);
     for (enum fault f = CRASH; f < FAULT_KINDS; f++)
         plan(s, f);
-    uint64_t looked = 0;
-    while (!s->failed && s->queued) {
-        struct sim_queue_entry e = take(s);
-        s->now = e.at;
-        if (!s->healing && s->now > FAULTY_MS && !s->outage.victim)
-            heal(s);
-        happen(s, &e);
-        if (s->healing && s->now > looked + 50) {
-            looked = s->now;
-            if (level(s))
-                break;
-            if (s->now > FAULTY_MS + HEALED_MS)
-                sim_violation(s, "the nodes do not get level");
-        }
-    }
+    run_until_level(s, FAULTY_MS + HEALED_MS);
+    if (s->slow.sync_ms)
+        run_on_slow_disks(s);
     if (!s->failed)
         oracle_end(s);
     return !s->failed;
@@ -1115,7 +1146,7 @@ struct totals {
 struct settings {
     const struct sim_store_ops *ops;
     const char *directory;
-    uint64_t first, count, stop;
+    uint64_t first, count, stop, sync_ms, failover_ms;
     unsigned jobs;
     bool trace;
 };
@@ -1128,6 +1159,7 @@ static struct totals run_seeds(const struct settings *o, uint64_t first, uint64_
         s->ops = o->ops;
         s->trace = o->trace;
         s->directory = o->directory;
+        s->slow = (struct sim_slow){.sync_ms = o->sync_ms, .failover_ms = o->failover_ms};
         seed_random(s, seed);
         if (!run_seed(s)) {
             t.failed++;
@@ -1193,11 +1225,16 @@ static struct totals run_jobs(const struct settings *o) {
 }
 
 int main(int argc, char **argv) {
-    static const struct option options[] = {
-        {"store", required_argument, NULL, 's'}, {"seeds", required_argument, NULL, 'n'},
-        {"first", required_argument, NULL, 'f'}, {"jobs", required_argument, NULL, 'j'},
-        {"trace", no_argument, NULL, 't'},       {"directory", required_argument, NULL, 'd'},
-        {"stop", required_argument, NULL, 'x'},  {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"store", required_argument, NULL, 's'},
+                                            {"seeds", required_argument, NULL, 'n'},
+                                            {"first", required_argument, NULL, 'f'},
+                                            {"jobs", required_argument, NULL, 'j'},
+                                            {"trace", no_argument, NULL, 't'},
+                                            {"directory", required_argument, NULL, 'd'},
+                                            {"stop", required_argument, NULL, 'x'},
+                                            {"sync-ms", required_argument, NULL, 'y'},
+                                            {"failover-ms", required_argument, NULL, 'o'},
+                                            {NULL, 0, NULL, 0}};
     struct settings o = {.ops = &sim_memory_ops, .count = 1, .jobs = 1, .stop = 5, .directory = "/dev/shm"};
     for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         if (c == 's')
@@ -1214,10 +1251,14 @@ int main(int argc, char **argv) {
             o.directory = optarg;
         else if (c == 'x')
             o.stop = strtoull(optarg, NULL, 10);
+        else if (c == 'y')
+            o.sync_ms = strtoull(optarg, NULL, 10);
+        else if (c == 'o')
+            o.failover_ms = strtoull(optarg, NULL, 10);
         else
             return 2;
     }
-    if (o.jobs < 1 || o.jobs > 64)
+    if (o.jobs < 1 || o.jobs > 64 || (o.sync_ms == 0) != (o.failover_ms == 0))
         return 2;
     struct timespec a, b;
     clock_gettime(CLOCK_MONOTONIC, &a);

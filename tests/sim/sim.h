@@ -1,12 +1,13 @@
 /* sim.h: a cluster in one process: the real driver, a simulated network and clock, and a store for each node that loses
  * unsynced writes when the node crashes. The seed determines the entire run.
  *
- *   sim.c       time, nodes, what the driver asks for, faults
- *   sim_net.c   messages: delayed, lost, duplicated, reordered, partitioned
- *   machine.c   wall clocks, hanging disks, and leaders that hand over
- *   oracle.c    invariants, checked at every step
- *   memory.c    a store in memory: frames, and how many of them are durable
- *   disk.c      the real libcore log on a disk that loses unsynced writes */
+ *   sim.c         time, nodes, what the driver asks for, faults
+ *   sim_net.c     messages: delayed, lost, duplicated, reordered, partitioned
+ *   machine.c     wall clocks, hanging disks, and leaders that hand over
+ *   slow_disks.c  election time-outs that differ, and a failover on slow disks
+ *   oracle.c      invariants, checked at every step
+ *   memory.c      a store in memory: frames, and how many of them are durable
+ *   disk.c        the real libcore log on a disk that loses unsynced writes */
 #ifndef SIM_H
 #define SIM_H
 
@@ -15,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replicate/raft/driver.h"
+#include "replicate/raft/slow_disk.h"
 
 #define SIM_NODES_MAX 7
 #define SIM_STREAMS 4
@@ -121,6 +122,25 @@ extern const struct sim_store_ops sim_memory_ops, sim_disk_ops;
 
 #define SIM_QUESTIONS 64u
 
+struct sim_slow_node {
+    uint64_t sync_ms;                 /* added to each sync; 0: the disk is fast */
+    uint64_t sends_at;                /* the host is waiting for its disk until then */
+    uint64_t probe_began, probe_ends; /* the end is 0 between probes */
+    uint64_t told_ms, told_at;        /* what its peers last heard about its syncs, and when */
+    struct rep_sync_times times;
+};
+
+enum sim_slow_stage { SIM_NOT_SLOW, SIM_SLOW, SIM_LEADERLESS, SIM_FAST_AGAIN, SIM_SLOW_OVER };
+
+struct sim_slow {
+    uint64_t sync_ms, failover_ms; /* from the command line; 0: disks do not become slow */
+    enum sim_slow_stage stage;
+    uint64_t until;          /* the stage ends by then */
+    struct sim_node *leader; /* when the disks became slow */
+    bool is_idle;
+    uint64_t awaited; /* the frame that its successor must commit; 0: none yet */
+};
+
 struct sim_node {
     struct sim *sim;
     unsigned number; /* 0 .. nodes - 1 */
@@ -143,6 +163,7 @@ struct sim_node {
     uint64_t hangs_since, hangs_until, stalls_at; /* no sync ends; the driver is told */
     bool stalled;
     uint32_t sync_ms; /* usual duration of a sync */
+    struct sim_slow_node slow;
     bool full;
     bool starting; /* carrying out the actions of rep_start() */
     size_t space;  /* of a full disk, where the store does not know it */
@@ -183,6 +204,7 @@ struct sim {
         struct sim_node *victim; /* NULL: not now */
         uint64_t since;
     } outage;
+    struct sim_slow slow;
     struct sim_seen seen[SIM_SEEN_MAX];
     size_t seen_count;
     bool cut_off[SIM_NODES_MAX][SIM_NODES_MAX]; /* from, to */
@@ -242,6 +264,15 @@ bool sim_hangs(const struct sim_node *n);
 void sim_watch_disks(struct sim *s); /* what each host does regularly */
 void sim_begin_outage(struct sim_node *leader);
 void sim_acknowledged(struct sim_node *by, const struct sim_op *op);
+
+/* ---- slow_disks.c ---- */
+
+void sim_vary_timeouts(struct sim *s); /* regularly, before sim_slow_down */
+void sim_slow_down(struct sim_node *leader);
+void sim_watch_slow_disks(struct sim *s);                    /* regularly, after it */
+void sim_follow_disks(struct sim_node *n);                   /* sets the election time-out */
+void sim_wait_for_syncs(struct sim_node *n, unsigned count); /* blocks the host, if its disk is slow */
+uint64_t sim_sends_at(const struct sim_node *n);             /* when a message leaves that the driver asks for now */
 
 /* ---- oracle.c ---- */
 

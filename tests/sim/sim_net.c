@@ -59,7 +59,7 @@ void sim_send(struct sim_node *from, uint64_t peer, const struct rep_message *m)
         uint64_t delay = 1 + sim_below(s, s->faults.delay_ms + 1);
         if (!s->healing && sim_chance(s, s->faults.overtake))
             delay += sim_below(s, 400);
-        sim_schedule(s, s->now + delay, SIM_PACKET, to->number, 0, 0, pack(from->id, peer, &filled));
+        sim_schedule(s, sim_sends_at(from) + delay, SIM_PACKET, to->number, 0, 0, pack(from->id, peer, &filled));
     }
 }
 

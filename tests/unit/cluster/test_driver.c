@@ -5,7 +5,7 @@
 #include "format/checksum.h"
 #include "format/frame.h"
 #include "format/head.h"
-#include "replicate/raft/driver.h"
+#include "replicate/raft/slow_disk.h"
 
 #define PAYLOAD 64u
 #define FRAME (FMT_FRAME_HEADER_SIZE + PAYLOAD)
@@ -89,10 +89,32 @@ static void frames_must_fill_their_message(void **state) {
     assert_int_equal(receive((struct rep_frames){frames, FRAME, 2}, REP_EREFUSED), 0);
 }
 
+static uint64_t timeout_with_syncs_of(struct rep_driver *d, uint64_t sync_ms) {
+    assert_int_equal(rep_allow_for_syncs(d, 1, sync_ms), 0);
+    assert_null(rep_next(d));
+    assert_in_range(rep_deadline(d), rep_election_ms(d), 2 * rep_election_ms(d));
+    return rep_election_ms(d);
+}
+
+static void only_slow_syncs_change_the_election_timer(void **state) {
+    (void)state;
+    struct rep_driver *d = follower();
+    const uint64_t deadline = rep_deadline(d);
+    for (uint64_t ms = 0; ms <= 40; ms++) {
+        assert_int_equal(timeout_with_syncs_of(d, ms), 200);
+        assert_int_equal(rep_deadline(d), deadline);
+    }
+    assert_int_equal(timeout_with_syncs_of(d, 300), 1500);
+    assert_int_equal(timeout_with_syncs_of(d, UINT64_MAX), REP_LENGTHENED_MAX_MS);
+    assert_int_equal(timeout_with_syncs_of(d, 1), 200);
+    rep_driver_close(d);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_frame_with_any_damaged_byte_is_never_written),
         cmocka_unit_test(frames_must_fill_their_message),
+        cmocka_unit_test(only_slow_syncs_change_the_election_timer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

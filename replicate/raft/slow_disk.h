@@ -1,0 +1,60 @@
+/* slow_disk.h: the election time-out follows the disks.
+ *
+ * A host is silent while it saves a vote, truncates its log or begins a segment. An election takes two syncs in a row,
+ * the candidate's and the voter's, so it never ends if the time-out is shorter than those. Each host therefore times
+ * its syncs, tells its peers, and has the driver allow for its own disk and for those that a majority needs.
+ *
+ * Nodes may thus have different time-outs at any moment, and those of version 1.0 keep the configured one. That is
+ * safe, because a time-out only decides when a node campaigns, listens to a candidate, steps down or gives up a
+ * transfer. Nothing concludes from the passing of time that a node still leads:
+ *
+ *   - A commit needs a majority that has stored the frame in the leader's term.
+ *   - A linearizable read needs a majority that confirms the leader's term after the read began (probe.c). A deposed
+ *     leader that takes longer to step down gets neither majority.
+ *   - A subscription's lease is begun and renewed by committed events, and has a length of its own
+ *     (libcore/subscription/lease.h). If an election outlasts it, the holder stops delivering.
+ *   - A forwarded append is valid in one term, until a deadline that comes from its client (requests/requests.c). */
+#ifndef REP_RAFT_SLOW_DISK_H
+#define REP_RAFT_SLOW_DISK_H
+
+#include "replicate/raft/driver.h"
+
+#define REP_SYNCS_PER_TIMEOUT 5u     /* a new segment takes up to four in a row */
+#define REP_LENGTHENED_MAX_MS 15000u /* leaves room for an election with syncs of 5 s, the default disk_timeout */
+#define REP_SYNC_PERIOD_MS 5000u     /* a slow sync is remembered for the rest of this period, and for the next one */
+#define REP_STALL_MS 400u            /* on a fast disk, a sync that takes this long is a stall */
+
+/* The durations of a node's recent syncs. All zero: there were none. */
+struct rep_sync_times {
+    uint64_t period_began;
+    uint64_t longest_ms, longest_before_ms; /* in this period, and in the one before */
+    uint64_t latest_ms;
+};
+
+/* Records a sync that took `ms`. One that has hung counts only until the next one, so that a disk which is back after
+ * an outage does not delay a failover. */
+void rep_sync_times_add(struct rep_sync_times *t, uint64_t now, uint64_t ms, bool has_hung);
+/* Returns how long a sync is expected to take. */
+uint64_t rep_expected_sync_ms(const struct rep_sync_times *t);
+/* Returns how long a sync must be outstanding before the host calls rep_stall. A stalled node neither votes nor counts
+ * votes, so the usual syncs of a slow disk must not be stalls. */
+uint64_t rep_stall_ms(const struct rep_sync_times *t);
+
+struct rep_voter_disk {
+    uint64_t sync_ms;   /* as the voter has reported it; 0: unknown */
+    uint64_t silent_ms; /* since its latest message; UINT64_MAX: it is not connected */
+};
+
+/* Returns how long a sync takes for the fastest majority of the voters. A voter that has been silent for longer than
+ * its disk explains is not counted on. If no majority is left, it returns the time of the slowest voter. */
+uint64_t rep_majority_sync_ms(const struct rep_voter_disk *voters, size_t count);
+
+/* Returns the duration of a sync that this node must allow for. For a leader, that is the sum of both, because it first
+ * begins a segment itself, and then waits while its followers do. */
+uint64_t rep_sync_ms_to_allow(bool is_leader, uint64_t own_ms, uint64_t majority_ms);
+
+/* An event: sets the election time-out for syncs of this duration. It is never shorter than the configured one. */
+int rep_allow_for_syncs(struct rep_driver *d, uint64_t now, uint64_t sync_ms);
+uint64_t rep_election_ms(const struct rep_driver *d); /* Returns the time-out that is in force. */
+
+#endif
