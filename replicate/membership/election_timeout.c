@@ -16,7 +16,7 @@ void rd_sync_time_tell(struct rd_members *m) {
 const char *rd_sync_time_take(struct rd_members *m, const struct rd_message *in) {
     if (in->len != REP_MESSAGE_HEAD)
         return "sent an invalid duration of its syncs";
-    m->peers[in->peer].sync_ms = in->number < REP_LENGTHENED_MAX_MS ? in->number : REP_LENGTHENED_MAX_MS;
+    m->peers[in->peer].sync_ms = in->number;
     return NULL;
 }
 

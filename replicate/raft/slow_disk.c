@@ -9,10 +9,9 @@ static uint64_t longer(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
-static uint64_t timeout_for(uint64_t sync_ms) {
-    if (sync_ms >= REP_LENGTHENED_MAX_MS / REP_SYNCS_PER_TIMEOUT)
-        return REP_LENGTHENED_MAX_MS;
-    return REP_SYNCS_PER_TIMEOUT * sync_ms;
+static uint64_t bounded(uint64_t sync_ms) {
+    const uint64_t most = REP_LENGTHENED_MAX_MS / REP_SYNCS_PER_TIMEOUT;
+    return sync_ms < most ? sync_ms : most;
 }
 
 /* ---- this node's disk ---- */
@@ -38,7 +37,7 @@ uint64_t rep_stall_ms(const struct rep_sync_times *t) {
 static bool majority_syncs_within(const struct rep_voter_disk *voters, size_t count, uint64_t ms) {
     size_t able = 0;
     for (const struct rep_voter_disk *v = voters; v < voters + count; v++)
-        able += v->sync_ms <= ms && v->silent_ms <= longer(SILENT_MS, timeout_for(v->sync_ms));
+        able += v->sync_ms <= ms && v->silent_ms <= longer(SILENT_MS, REP_SYNCS_PER_TIMEOUT * bounded(v->sync_ms));
     return able > count / 2;
 }
 
@@ -55,7 +54,7 @@ uint64_t rep_majority_sync_ms(const struct rep_voter_disk *voters, size_t count)
 /* ---- the time-out ---- */
 
 uint64_t rep_sync_ms_to_allow(bool is_leader, uint64_t own_ms, uint64_t majority_ms) {
-    return is_leader ? own_ms + majority_ms : longer(own_ms, majority_ms);
+    return is_leader ? bounded(own_ms) + bounded(majority_ms) : bounded(longer(own_ms, majority_ms));
 }
 
 uint64_t rep_election_ms(const struct rep_driver *d) {
@@ -63,9 +62,10 @@ uint64_t rep_election_ms(const struct rep_driver *d) {
 }
 
 int rep_allow_for_syncs(struct rep_driver *d, uint64_t now, uint64_t sync_ms) {
+    assert(sync_ms <= 2 * bounded(sync_ms));
     if (!rep_begin(d, now))
         return REP_ESTOPPED;
-    uint64_t ms = longer(d->options.election_ms, timeout_for(sync_ms));
+    uint64_t ms = longer(d->options.election_ms, REP_SYNCS_PER_TIMEOUT * sync_ms);
     /* libraft keeps the start of the running timer, but draws its random length anew. If that happened all the time,
      * every node would soon draw a short one, and they would campaign together. */
     if (ms != rep_election_ms(d))

@@ -50,10 +50,10 @@ struct rep_voter_disk {
 uint64_t rep_majority_sync_ms(const struct rep_voter_disk *voters, size_t count);
 
 /* Returns the duration of a sync that this node must allow for. For a leader, that is the sum of both, because it first
- * begins a segment itself, and then waits while its followers do. */
+ * begins a segment itself, and then waits while its followers do. REP_LENGTHENED_MAX_MS bounds each of the two. */
 uint64_t rep_sync_ms_to_allow(bool is_leader, uint64_t own_ms, uint64_t majority_ms);
 
-/* An event: sets the election time-out for syncs of this duration. It is never shorter than the configured one. */
+/* An event: sets the election time-out for that duration, but never below the configured one. */
 int rep_allow_for_syncs(struct rep_driver *d, uint64_t now, uint64_t sync_ms);
 uint64_t rep_election_ms(const struct rep_driver *d); /* Returns the time-out that is in force. */
 

@@ -90,7 +90,7 @@ static void frames_must_fill_their_message(void **state) {
 }
 
 static uint64_t timeout_with_syncs_of(struct rep_driver *d, uint64_t sync_ms) {
-    assert_int_equal(rep_allow_for_syncs(d, 1, sync_ms), 0);
+    assert_int_equal(rep_allow_for_syncs(d, 1, rep_sync_ms_to_allow(false, sync_ms, 0)), 0);
     assert_null(rep_next(d));
     assert_in_range(rep_deadline(d), rep_election_ms(d), 2 * rep_election_ms(d));
     return rep_election_ms(d);

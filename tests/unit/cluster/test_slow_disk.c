@@ -45,6 +45,7 @@ static void a_slow_voter_counts_only_if_a_majority_needs_it(void **state) {
 static void a_leader_allows_for_its_own_syncs_and_then_for_its_followers(void **state) {
     (void)state;
     assert_int_equal(rep_sync_ms_to_allow(true, 200, 300), 500);
+    assert_int_equal(rep_sync_ms_to_allow(true, 2000, UINT64_MAX), 5000);
     assert_int_equal(rep_sync_ms_to_allow(false, 200, 300), 300);
     assert_int_equal(rep_sync_ms_to_allow(false, 300, 200), 300);
 }
