@@ -60,7 +60,9 @@ static void sync_done(uv_work_t *work, int status) {
         rd_stop_with(&d->host, d->sync_code, &d->sync_error); /* nothing acknowledged depends on it */
         return;
     }
-    rd_note_sync(&d->host, d->sync_took_ms);
+    /* If a segment was begun meanwhile, the thread may have waited for several syncs of the event loop. */
+    if (d->sync_segment == rd_log_active_segment(d->host.log))
+        rd_note_sync(&d->host, d->sync_took_ms);
     rd_act(&d->host, rep_persisted(d->host.driver, es_monotonic_ms(), d->synced_upto, d->sync_epoch));
     rd_note_stall(&d->host);
 }
@@ -72,6 +74,7 @@ static void begin_sync(struct rd_daemon *d) {
     d->syncing = true;
     d->host.disk.sync_since = es_monotonic_ms();
     d->sync_epoch = d->epoch;
+    d->sync_segment = rd_log_active_segment(d->host.log);
     d->sync.data = d;
     d->sync_error = (struct esdb_error){0};
     if (uv_queue_work(&d->host.loop, &d->sync, sync_work, sync_done) < 0) {

@@ -56,6 +56,7 @@ struct rd_daemon {
     uv_work_t sync, seal;
     bool syncing, dirty; /* there are writes after the start of the last sync */
     uint64_t epoch, sync_epoch, synced_upto, sync_took_ms;
+    uint64_t sync_segment; /* the active one when the sync was asked for */
     int sync_code;
     struct esdb_error sync_error;
 };

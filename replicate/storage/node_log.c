@@ -561,6 +561,10 @@ void rd_log_seal(struct rd_log *l) {
         esdb_seal(l->sealer, NULL);
 }
 
+uint64_t rd_log_active_segment(const struct rd_log *l) {
+    return es_replica_db(l->replica)->active.name;
+}
+
 bool rd_log_ends_segment(struct rd_log *l) {
     struct es_replica_frame f;
     return es_replica_look(l->replica, es_replica_last(l->replica), &f) && f.rolls &&

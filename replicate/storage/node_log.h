@@ -101,6 +101,8 @@ int rd_log_index(struct rd_log *l, struct esdb_error *err);
 bool rd_log_must_seal(struct rd_log *l);
 void rd_log_seal(struct rd_log *l);
 
+uint64_t rd_log_active_segment(const struct rd_log *l); /* Returns the name of the segment that is being written. */
+
 /* Returns whether the next frame needs a segment that has yet to be created, which takes the sync lock. */
 bool rd_log_ends_segment(struct rd_log *l);
 
