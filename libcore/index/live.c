@@ -346,8 +346,9 @@ static int copy_entry(esdb *db, struct es_segment *seg, struct es_live *old, uin
     return add(db, seg, &a, run);
 }
 
-/* Replaces an intact index that is full with a larger one, which is cheaper than looking up every name again. */
-static int enlarge(esdb *db, struct es_segment *seg, uint64_t capacity, uint64_t key_capacity) {
+/* Replaces an intact index that is full with a larger one, which is cheaper than looking up every name again. It is
+ * about to hold `events`, which after an import are far more than it takes over. */
+static int enlarge(esdb *db, struct es_segment *seg, uint64_t events, uint64_t capacity, uint64_t key_capacity) {
     struct es_live old = db->live;
     struct es_live_extent now = old.now;
     struct key_run run = {0};
@@ -357,7 +358,7 @@ static int enlarge(esdb *db, struct es_segment *seg, uint64_t capacity, uint64_t
         db->live = old;
         return rc;
     }
-    es_live_expect(db, db->settings.replicated ? capacity : now.events); /* a node goes on to fill it */
+    es_live_expect(db, db->settings.replicated ? capacity : events); /* a node goes on to fill it */
     for (uint32_t i = 0; rc == 0 && i < now.events; i++)
         rc = copy_entry(db, seg, &old, i, &run);
     if (rc == 0)
@@ -389,9 +390,9 @@ static int fill(esdb *db, struct es_segment *seg, const struct fmt_mark *tail, u
             uint64_t capacity = l->capacity < events ? capacity_for(db, tail, events) : l->capacity;
             uint64_t key_capacity = power_of_two(l->key_capacity, key_capacity_for(capacity, keys));
             uint64_t least = power_of_two(l->capacity, events);
-            rc = enlarge(db, seg, capacity, key_capacity);
+            rc = enlarge(db, seg, events, capacity, key_capacity);
             if ((rc == -ENOSPC || rc == -EDQUOT) && least < capacity)
-                rc = enlarge(db, seg, least, power_of_two(l->key_capacity, key_capacity_for(least, keys)));
+                rc = enlarge(db, seg, events, least, power_of_two(l->key_capacity, key_capacity_for(least, keys)));
             if (rc < 0)
                 return rc;
         }

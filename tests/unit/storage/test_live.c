@@ -20,6 +20,7 @@
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 
 static void append_frame(struct test_store *s, struct test_model *m, uint32_t events, uint32_t streams) {
     struct esdb_error err = {0};
@@ -571,6 +572,35 @@ static void append_import(struct test_store *s, struct test_model *m) {
     assert_done(esdb_commit(s->db, &r, &err), &err);
 }
 
+static ssize_t (*real_pwrite)(int fd, const void *bytes, size_t len, off_t at);
+static unsigned writes;
+
+static ssize_t count_write(int fd, const void *bytes, size_t len, off_t at) {
+    writes++;
+    return real_pwrite(fd, bytes, len, at);
+}
+
+static void an_index_that_grows_for_an_import_is_filled_through_its_mapping(void **state) {
+    (void)state;
+    struct test_store s;
+    struct test_model m = {0};
+    struct esdb_error err = {0};
+    test_store_open(&s, 16u << 20);
+    while (m.count < 4000)
+        append_import(&s, &m);
+    assert_true(s.db->live.capacity < m.count);
+    real_pwrite = es_os.pwrite;
+    es_os.pwrite = count_write;
+    int rc = esdb_catch_up(s.db, &err);
+    es_os.pwrite = real_pwrite;
+    assert_done(rc, &err);
+    assert_int_equal(s.db->live.now.events, m.count);
+    assert_in_range(writes, 1, m.count / 16); /* the empty buckets, and the header after each frame */
+    test_model_check(&m, s.path, m.count);
+    test_store_close(&s);
+    test_model_release(&m);
+}
+
 /* As far as a writer may have come: only the header of its frame is in the file. */
 static void write_header(const struct test_store *s, uint32_t count) {
     struct fmt_head *h = test_head_map(s);
@@ -648,6 +678,7 @@ int main(void) {
         cmocka_unit_test(imports_of_several_handles_go_on_where_others_caught_up),
         cmocka_unit_test(contending_batches_keep_the_index_mapped_and_complete),
         cmocka_unit_test(an_import_takes_no_places_along_into_the_next_segment),
+        cmocka_unit_test(an_index_that_grows_for_an_import_is_filled_through_its_mapping),
         cmocka_unit_test(a_table_made_during_an_import_says_nothing_of_later_frames),
         cmocka_unit_test(ids_with_one_bucket_are_told_apart),
     };
