@@ -226,6 +226,12 @@ static ALWAYS_INLINE int quotes_at(const char *p) {
     return _mm_movemask_epi8(_mm_cmpeq_epi8(_mm_loadu_si128((const __m128i *)p), _mm_set1_epi8('"')));
 }
 
+/* Returns whether the key cannot be mistaken for what is between two strings, as the key "," can in ["a",":"]. */
+static ALWAYS_INLINE bool is_searchable(struct esdb_text key) {
+    return key.len > 0 && *key.at != ':' && *key.at != ',' && *key.at != '}' && *key.at != ']' &&
+           memchr(key.at, '"', key.len) == NULL;
+}
+
 /* Searches for `"key":` without parsing. If quotes are all that is escaped, the key has only one spelling, and every
  * quote that follows no backslash starts or ends a string, so a match is a key; if no bracket precedes it, it is a
  * member of the object itself. Otherwise UNKNOWN: parse. */
@@ -280,7 +286,7 @@ bool fmt_json_member(struct esdb_text object, struct esdb_text key, struct esdb_
     if (object.len < 2 || object.at[0] != '{')
         return false;
 #ifdef __SSE2__
-    if (key.len > 0 && object.len >= 18 + key.len && memchr(key.at, '"', key.len) == NULL) {
+    if (object.len >= 18 + key.len && is_searchable(key)) {
         enum search s = member_by_searching(object, key, value);
 
         if (likely(s != UNKNOWN))

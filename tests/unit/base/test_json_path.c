@@ -67,6 +67,12 @@ static void a_member_inside_another_value_is_not_found(void **state) {
     assert_member("{\"a\":\"ends with \\\\\",\"b\":3}", "b", "3");
 }
 
+static void what_is_between_two_strings_is_no_key(void **state) {
+    (void)state;
+    assert_member("{\"a rather long key\":\":x\"}", ":", NULL);
+    assert_member("{\",\":1,\"a rather long key\":\"a\",\":\":2}", ",", "1");
+}
+
 static void the_last_of_several_wins(void **state) {
     (void)state;
     assert_member("{\"a\":1,\"a\":2}", "a", "2");
@@ -310,6 +316,7 @@ int main(void) {
         cmocka_unit_test(strings_are_decoded_in_runs),
         cmocka_unit_test(a_member_is_found_by_its_key),
         cmocka_unit_test(a_member_inside_another_value_is_not_found),
+        cmocka_unit_test(what_is_between_two_strings_is_no_key),
         cmocka_unit_test(the_last_of_several_wins),
         cmocka_unit_test(keys_are_compared_decoded),
         cmocka_unit_test(elements_come_in_order),
