@@ -82,7 +82,7 @@ static int send_batch(struct filter *f) {
     return status;
 }
 
-static int add_for_server(struct filter *f, uint64_t line, struct fmt_span json) {
+static int add_for_server(struct filter *f, uint64_t line, struct fmt_json_value json) {
     int status = f->unsent.len > 0 && f->unsent.len + json.len > SEND_SIZE ? send_batch(f) : 0;
 
     if (f->unsent.len == 0)
@@ -119,7 +119,7 @@ static int flush(struct filter *f) {
 
 /* Adds the object that was found for the next place of the batch. */
 static int add(struct filter *f, uint64_t line) {
-    struct fmt_span json = f->input[f->count].envelope.whole;
+    struct fmt_json_value json = f->input[f->count].envelope.whole;
 
     if (!f->schemas)
         return add_for_server(f, line, json);

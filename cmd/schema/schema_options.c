@@ -59,7 +59,7 @@ void cmd_schema_add_former_type(struct esdb_schema *def, const struct cmd_given 
 }
 
 /* Without white space, so that formatting a file does not change the definition. */
-static void add_example(struct fmt_span json) {
+static void add_example(struct fmt_json_value json) {
     struct fmt_json_value value = {json.at, json.len, '{', true};
     char *copy = cmd_grow(NULL, json.len);
 

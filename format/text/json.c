@@ -26,6 +26,7 @@ struct scanner {
     const char *stop; /* where a scan_…() function failed */
     const char *what; /* why; NULL: the input ended but was valid so far */
     bool space;       /* white space was skipped */
+    bool escape;      /* a string had an escape */
 };
 
 static const char *fail(struct scanner *s, const char *at, const char *what) {
@@ -91,6 +92,7 @@ static bool is_hex(char c) {
 }
 
 static const char *scan_escape(struct scanner *s, const char *p) {
+    s->escape = true;
     if (++p == s->end)
         return ended(s);
     switch (*p++) {
@@ -329,11 +331,13 @@ static char kind_of(char first) {
 /* Like scan_value(), and describes the value. */
 static ALWAYS_INLINE const char *scan_described(struct scanner *s, const char *p, struct fmt_json_value *out) {
     const char *start = p;
+    bool had_space = s->space;
 
     s->space = false;
     p = p < s->end && *p == '"' ? scan_string(s, p) : scan_value(s, p);
     if (likely(p != NULL))
         *out = (struct fmt_json_value){start, (size_t)(p - start), kind_of(*start), s->space};
+    s->space |= had_space;
     return p;
 }
 
@@ -386,7 +390,7 @@ int fmt_json_scan_first(const char *buf, size_t len, bool final, size_t *consume
         bool is_closed = value.kind == '{' || value.kind == '[' || value.kind == '"';
 
         if (is_closed || (after == s.end ? final : *after != '\0' && strchr(" \t\r\n,]", *after))) {
-            out->whole = (struct fmt_span){value.at, value.len};
+            out->whole = value;
             *consumed = (size_t)(after - buf);
             return FMT_JSON_OK;
         }
@@ -467,15 +471,14 @@ static ALWAYS_INLINE const char *scan_member(struct scanner *s, const char *p, s
     const char *quote = p, *key_end;
     struct fmt_json_value ignored, *value = &ignored;
 
+    s->escape = false;
     p = scan_key(s, p, &key_end);
     if (unlikely(p == NULL))
         return NULL;
 
     size_t len = (size_t)(key_end - quote) - 2;
-    enum fmt_envelope_key key = key_by_name(quote + 1, len);
+    enum fmt_envelope_key key = unlikely(s->escape) ? key_by_escaped_name(quote, len + 2) : key_by_name(quote + 1, len);
 
-    if (unlikely(key == FMT_ENVELOPE_KEYS && memchr(quote + 1, '\\', len) != NULL))
-        key = key_by_escaped_name(quote, len + 2);
     if (likely(key != FMT_ENVELOPE_KEYS)) {
         value = &out->key[key];
         if (unlikely(value->at != NULL))
@@ -492,6 +495,7 @@ static const char *scan_envelope(struct scanner *s, const char *p, struct fmt_en
     const char *start = p;
 
     memset(out, 0, sizeof *out);
+    s->space = false;
     p = skip_space(s, p + 1);
     if (p == s->end || *p != '}') {
         for (;;) {
@@ -508,7 +512,7 @@ static const char *scan_envelope(struct scanner *s, const char *p, struct fmt_en
             p = skip_space(s, p + 1);
         }
     }
-    out->whole = (struct fmt_span){start, (size_t)(p + 1 - start)};
+    out->whole = (struct fmt_json_value){start, (size_t)(p + 1 - start), '{', s->space};
     return p + 1;
 }
 

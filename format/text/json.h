@@ -15,12 +15,6 @@
 
 #define FMT_JSON_DEPTH_MAX 256u /* nesting; deeper input is a mistake or an attack */
 
-/* A piece of the input. at == NULL: absent. */
-struct fmt_span {
-    const char *at;
-    size_t len;
-};
-
 enum fmt_json_status {
     FMT_JSON_OK = 0,
     FMT_JSON_EMPTY = 1,  /* only white space is left */
@@ -61,7 +55,7 @@ enum fmt_envelope_key {
 /* An event as found in the input. Values may be of any type: the caller must check them. */
 struct fmt_envelope {
     struct fmt_json_value key[FMT_ENVELOPE_KEYS]; /* by enum fmt_envelope_key */
-    struct fmt_span whole;                        /* from '{' to '}' */
+    struct fmt_json_value whole;                  /* from '{' to '}' */
     const char *unknown;                          /* the first unknown key as written, without quotes; NULL: none */
     size_t unknown_len;
 };

@@ -558,6 +558,7 @@ void es_import_begin_sorting(esdb_import *i, const struct es_sorting *sorting) {
     } else if (sorting->by.at) {
         o->maps = (const void *)i->maps.at;
         o->map_count++;
+        es_mapping_init(&i->framer.ingest.mapping, o);
         i->framer.ingest.has_sort_map = true;
     }
 }

@@ -42,6 +42,7 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
     *g = (struct es_ingest){.o = o, .needs_object = true, .is_mapped = es_maps_its_input(o)};
     int rc = es_members_init(&g->members, o->metadata, err);
 
+    es_mapping_init(&g->mapping, o);
     g->in.may_have_mark = o->form != ESDB_IMPORT_RAW;
     if (o->resume) /* its record does not say where in an array the input goes on */
         g->array = ES_ARRAY_NONE;
@@ -242,7 +243,7 @@ static enum es_ingest_result bad_key(struct es_ingest *g, enum fmt_envelope_key 
 
 /* Converts the object, which has unknown keys, if it is a CloudEvent, and sets is_cloudevent. */
 static enum es_ingest_result try_cloudevent(struct es_ingest *g, struct esdb_new_event *e) {
-    struct fmt_json_value whole = {g->envelope.whole.at, g->envelope.whole.len, '{', true};
+    struct fmt_json_value whole = g->envelope.whole;
     struct es_converted c;
     struct esdb_text object;
     char *room;
@@ -288,7 +289,7 @@ static enum es_ingest_result take_keys(struct es_ingest *g, struct esdb_new_even
 
 enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_text object, size_t spare,
                                             struct esdb_new_event *e) {
-    size_t room = es_mapping_room(g->o, g->file, object.len);
+    size_t room = es_mapping_room(&g->mapping, g->file, object.len);
     struct es_converted m;
     char *at;
 
@@ -296,7 +297,7 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
         return ES_INGEST_FAILED;
     at = es_ingest_room_end(g);
     es_ingest_keep(g, room);
-    if (!es_mapping_take(g->o, g->file, object, at, &m))
+    if (!es_mapping_take(&g->mapping, g->file, object, at, &m))
         return es_ingest_bad(g, g->in.at + g->event_at, "%s", m.wrong);
     *e = (struct esdb_new_event){.epoch_us = m.epoch_us};
     g->used_maps |= m.used;
@@ -322,8 +323,10 @@ static void drop_nulls(struct es_ingest *g) {
 
 /* Returns the scanned object without white space; at == NULL: out of memory. */
 static struct esdb_text strip_whole(struct es_ingest *g) {
-    struct fmt_json_value whole = {g->envelope.whole.at, g->envelope.whole.len, '{', true};
+    struct fmt_json_value whole = g->envelope.whole;
 
+    if (!whole.has_space)
+        return (struct esdb_text){whole.at, whole.len};
     if (es_buffer_reserve(&g->own, whole.len) != 0)
         return fmt_text(NULL);
     return (struct esdb_text){g->own.chars, fmt_json_strip(&whole, g->own.chars)};

@@ -53,8 +53,9 @@ struct es_ingest {
     bool has_sort_map;  /* the last map stands for --sort=PATH */
     bool has_mapped;    /* any object so far */
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
+    struct es_mapping mapping;
     struct es_rows rows;
-    struct es_buffer own;    /* that object without white space */
+    struct es_buffer own;    /* that object without white space, if it had any */
     struct esdb_text mapped; /* the last object or row that was converted */
     uint64_t number;         /* number of events so far */
     char id[37];             /* derived from the source */

@@ -31,7 +31,7 @@ static void take_text_or_bytes(struct es_ingest *g, const char *at, size_t len, 
 /* Sets everything but the data, and leaves room for that. The maps of a line can only name its file. */
 static enum es_ingest_result begin_event(struct es_ingest *g, size_t data_size, struct esdb_new_event *e) {
     if (g->is_mapped) {
-        g->envelope = (struct fmt_envelope){.whole = {g->in.at + g->event_at, 0}};
+        g->envelope = (struct fmt_envelope){.whole.at = g->in.at + g->event_at};
         return es_ingest_take_mapped(g, FMT_TEXT("{}"), data_size, e);
     }
     *e = (struct esdb_new_event){.stream_id = g->o->stream_id, .event_type = g->o->event_type};

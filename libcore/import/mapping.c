@@ -1,6 +1,8 @@
 /* mapping.c: see mapping.h. */
 #include "libcore/import/mapping.h"
 
+#include <assert.h>
+
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/base/field_names.h"
@@ -50,30 +52,15 @@ static bool path_is_valid(struct esdb_text path) {
     return true;
 }
 
-/* Finds the member that a path leads to, from its key to the end of its value. null counts as absent. */
-static bool find(struct esdb_text object, struct esdb_text path, struct esdb_text *value, struct esdb_text *member) {
+/* Returns the value that a path leads to, or a null that is on its way; at == NULL: a member is missing. Of repeated keys,
+ * the last one counts. */
+static struct esdb_text follow(struct esdb_text json, struct esdb_text path) {
     struct es_path_step step;
-    struct esdb_text key, v;
-    bool found = false;
 
-    while (es_path_next(&path, ES_PATH_NAMES, &step)) {
-        struct fmt_json_walk w;
-
-        found = false;
-        if (*object.at != '{')
-            return false;
-        fmt_json_walk_init(&w, object);
-        while (fmt_json_next_member(&w, &key, &v))
-            if (fmt_json_string_equal(key, step.name)) {
-                found = true;
-                *value = v;
-                *member = (struct esdb_text){key.at, (size_t)(v.at + v.len - key.at)};
-            }
-        if (!found)
-            return false;
-        object = *value;
-    }
-    return found && *value->at != 'n';
+    while (path.len > 0 && *json.at != 'n')
+        if (!es_path_next(&path, ES_PATH_NAMES, &step) || !fmt_json_member(json, step.name, &json))
+            return fmt_text(NULL);
+    return json;
 }
 
 bool es_mapping_is_path(struct esdb_text text) {
@@ -81,17 +68,9 @@ bool es_mapping_is_path(struct esdb_text text) {
 }
 
 struct esdb_text es_mapping_find(struct esdb_text json, struct esdb_text path) {
-    struct esdb_text value, member;
+    struct esdb_text value = follow(json, path);
 
-    return find(json, path, &value, &member) ? value : fmt_text(NULL);
-}
-
-/* Returns whether the path ends at a null, and not at a member that is missing. */
-static bool leads_to_null(struct esdb_text object, struct esdb_text path) {
-    struct esdb_text value = object, member;
-
-    find(object, path, &value, &member);
-    return fmt_text_is(value, "null");
+    return value.at && *value.at != 'n' ? value : fmt_text(NULL);
 }
 
 /* ---- text with paths ---- */
@@ -238,16 +217,23 @@ struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
     return (struct esdb_text){NULL, 0};
 }
 
-size_t es_mapping_room(const struct esdb_import_options *o, const struct es_file_names *file, size_t len) {
-    size_t room = len + 16, piece = len + (file ? 2 * (file->path.len + file->folder.len) : 0);
-
+void es_mapping_init(struct es_mapping *m, const struct esdb_import_options *o) {
+    assert(o->map_count <= ES_MAPS_MAX);
+    *m = (struct es_mapping){.o = o};
     for (size_t i = 0; i < o->map_count; i++) {
-        const struct esdb_text *from = &o->maps[i].from;
+        const struct esdb_import_map *map = &o->maps[i];
 
-        room += len + 6 * (o->maps[i].key.len + from->len) + 16;
-        for (size_t k = 0; k < from->len; k++)
-            room += from->at[k] == '{' ? piece : 0;
+        m->targets[i] = target_of(map);
+        m->text_len += map->key.len + map->from.len;
+        for (size_t k = 0; k < map->from.len; k++)
+            m->braces += map->from.at[k] == '{';
     }
+}
+
+size_t es_mapping_room(const struct es_mapping *m, const struct es_file_names *file, size_t len) {
+    size_t piece = len + (file ? 2 * (file->path.len + file->folder.len) : 0);
+    size_t room = (m->o->map_count + 1) * (len + 16) + 6 * m->text_len + m->braces * piece;
+
     return 2 * room; /* a time is also converted to text */
 }
 
@@ -270,32 +256,37 @@ static bool refuse_path(struct es_converted *out, const struct esdb_import_map *
     return es_wrong(out, "%.*s %s, which %.*s needs", (int)path.len, path.at, what, (int)map->key.len, map->key.at);
 }
 
-/* Evaluates a map: gives a JSON string or, for a path to data or metadata, the unchanged value. at == NULL: the path leads
- * nowhere. */
-static bool take_value(const struct esdb_import_map *map, const struct es_file_names *file, struct esdb_text object,
-                       char **room, struct es_converted *out, struct esdb_text *value) {
-    struct esdb_text text = map->from, piece, found, member;
+/* Turns the value at a map's path into a JSON string. */
+static bool make_string(const struct esdb_import_map *map, char **room, struct es_converted *out,
+                        struct esdb_text *value) {
+    char *start = *room;
+
+    if (*value->at == '"')
+        return true;
+    *(*room)++ = '"';
+    if (!put_scalar(room, *value))
+        return refuse_path(out, map, map->from, "is not a string or a number");
+    *(*room)++ = '"';
+    *value = (struct esdb_text){start, (size_t)(*room - start)};
+    return true;
+}
+
+/* Makes a JSON string from a map's template. */
+static bool fill_template(const struct esdb_import_map *map, const struct es_file_names *file, struct esdb_text object,
+                          char **room, struct es_converted *out, struct esdb_text *value) {
+    struct esdb_text text = map->from, piece, found;
     char *start = *room, *p = start;
     enum piece_kind kind;
 
-    *value = (struct esdb_text){NULL, 0};
-    if (is_moved(map) && !find(object, text, &found, &member))
-        return true;
-    if (is_moved(map) && (*found.at == '"' || is_metadata(map) || target_of(map) == FMT_KEY_DATA)) {
-        *value = found;
-        return true;
-    }
     *p++ = '"';
-    if (is_moved(map) && !put_scalar(&p, found))
-        return refuse_path(out, map, text, "is not a string or a number");
-    while (!is_moved(map) && next_piece(&text, &piece, &kind)) {
+    while (next_piece(&text, &piece, &kind)) {
         if (kind == FILE_NAME && !file)
             return refuse_path(out, map, piece, "is known only with --files");
         if (kind == FILE_NAME)
             piece = *find_file_name(file, piece);
         if (kind != PATH)
             p += fmt_json_escape(piece.at, piece.len, p);
-        else if (!find(object, piece, &found, &member))
+        else if (!(found = es_mapping_find(object, piece)).at)
             return refuse_path(out, map, piece, "is missing");
         else if (fmt_text_is(found, "\"\"") && target_of(map) == FMT_KEY_EPOCH_US && (p == start + 1 || p[-1] == ' '))
             return refuse_path(out, map, piece, "is empty"); /* a date without its clock would be midnight */
@@ -314,21 +305,60 @@ static bool take_time(const struct esdb_import_map *map, struct esdb_text value,
     return es_printed_time(text, map->from, &out->epoch_us, out->wrong, sizeof out->wrong);
 }
 
-/* Removes the member that a path leads to. */
-static void cut(struct esdb_text *object, struct esdb_text path) {
-    struct esdb_text value, member;
-    char *from, *to, *end = (char *)object->at + object->len;
+/* Removes the member that has this value, and one comma. Returns where the removed bytes were. */
+static struct esdb_text cut(struct esdb_text *object, struct esdb_text value) {
+    char *from = (char *)value.at - FMT_LEN("\"\":"), *to = (char *)value.at + value.len;
 
-    if (!find(*object, path, &value, &member))
-        return;
-    from = (char *)member.at;
-    to = from + member.len;
+    while (*from != '"' || from[-1] == '\\') /* a quote within the key is escaped */
+        from--;
     if (*to == ',')
         to++;
     else if (from[-1] == ',')
         from--;
-    memmove(from, to, (size_t)(end - to));
+    memmove(from, to, (size_t)(object->at + object->len - to));
     object->len -= (size_t)(to - from);
+    return (struct esdb_text){from, (size_t)(to - from)};
+}
+
+/* Returns where a value is after a cut; at == NULL: the cut has changed or removed it. */
+static struct esdb_text after_cut(struct esdb_text value, struct esdb_text removed) {
+    if (!value.at || value.at + value.len <= removed.at)
+        return value;
+    return value.at >= removed.at + removed.len ? (struct esdb_text){value.at - removed.len, value.len}
+                                                : fmt_text(NULL);
+}
+
+/* Removes the members that the maps move, one after another. found[N] is the value of map N in `data`, where that is known.
+ * The others are looked up again, because a cut can uncover an earlier member with the same key. */
+static void cut_moved(const struct esdb_import_options *o, struct esdb_text *data, struct esdb_text *found) {
+    for (size_t i = 0; i < o->map_count; i++) {
+        if (!found[i].at && is_moved(&o->maps[i]))
+            found[i] = es_mapping_find(*data, o->maps[i].from);
+        if (!found[i].at)
+            continue;
+        struct esdb_text removed = cut(data, found[i]);
+
+        for (size_t k = i + 1; k < o->map_count; k++)
+            found[k] = after_cut(found[k], removed);
+    }
+}
+
+/* Returns the object without the members that the maps move; a copy in `room`, if there are any. */
+static struct esdb_text take_rest(const struct esdb_import_options *o, struct esdb_text object, struct esdb_text *found,
+                                  char *room) {
+    struct esdb_text data = object;
+
+    for (size_t i = 0; i < o->map_count; i++) {
+        if (found[i].at) {
+            found[i].at = room + (found[i].at - object.at);
+            data.at = room;
+        }
+    }
+    if (data.at == room) {
+        put(room, object);
+        cut_moved(o, &data, found);
+    }
+    return data;
 }
 
 /* Writes the metadata object. */
@@ -357,45 +387,43 @@ static char *take_metadata(const struct esdb_import_options *o, struct esdb_text
 }
 
 static bool is_required(const struct esdb_import_options *o, const struct esdb_import_map *map,
-                        struct esdb_text object) {
-    enum fmt_envelope_key key = target_of(map);
-
+                        enum fmt_envelope_key key, struct esdb_text object) {
     if (key == FMT_KEY_DATA) /* a mistyped path would drop all data; that of a column was checked with the header */
-        return es_reads_json(o) && !leads_to_null(object, map->from);
+        return es_reads_json(o) && !follow(object, map->from).at;
     if (key == FMT_KEY_EVENT_ID) /* with a random id, each repeat would write the event again */
         return o->idempotent;
     return key == FMT_KEY_EPOCH_US || key == FMT_KEY_STREAM_ID || (key == FMT_KEY_EVENT_TYPE && !o->event_type.at);
 }
 
-bool es_mapping_take(const struct esdb_import_options *o, const struct es_file_names *file, struct esdb_text object,
-                     char *room, struct es_converted *out) {
-    struct esdb_text data, values[ES_MAPS_MAX];
+bool es_mapping_take(const struct es_mapping *m, const struct es_file_names *file, struct esdb_text object, char *room,
+                     struct es_converted *out) {
+    const struct esdb_import_options *o = m->o;
+    struct esdb_text found[ES_MAPS_MAX], values[ES_MAPS_MAX];
     bool maps_data = false;
 
     *out = (struct es_converted){.epoch_us = 0};
     for (size_t i = 0; i < o->map_count; i++) {
-        enum fmt_envelope_key key = target_of(&o->maps[i]);
+        const struct esdb_import_map *map = &o->maps[i];
+        enum fmt_envelope_key key = m->targets[i];
 
-        if (!take_value(&o->maps[i], file, object, &room, out, &values[i]))
+        values[i] = found[i] = is_moved(map) ? es_mapping_find(object, map->from) : fmt_text(NULL);
+        if (!is_moved(map) && !fill_template(map, file, object, &room, out, &values[i]))
             return false;
-        if (!values[i].at && is_required(o, &o->maps[i], object))
-            return es_wrong(out, "%.*s is missing, which %s needs%s", (int)o->maps[i].from.len, o->maps[i].from.at,
+        if (found[i].at && key != FMT_KEY_DATA && key != FMT_KEY_METADATA && !make_string(map, &room, out, &values[i]))
+            return false;
+        if (!values[i].at && is_required(o, map, key, object))
+            return es_wrong(out, "%.*s is missing, which %s needs%s", (int)map->from.len, map->from.at,
                             fmt_envelope_key_name(key), key == FMT_KEY_EVENT_TYPE ? "; -t TYPE gives a default" : "");
         if (values[i].at)
             out->used |= (uint64_t)1 << i;
-        if (key == FMT_KEY_EPOCH_US && !take_time(&o->maps[i], values[i], room, out))
+        if (key == FMT_KEY_EPOCH_US && !take_time(map, values[i], room, out))
             return false;
         if (key != FMT_KEY_METADATA && key != FMT_KEY_EPOCH_US && values[i].at)
             es_converted_set(out, key, values[i]);
         maps_data |= key == FMT_KEY_DATA;
     }
     room = take_metadata(o, values, room, out);
-    if (maps_data)
-        return true;
-    data = (struct esdb_text){room, (size_t)(put(room, object) - room)};
-    for (size_t i = 0; i < o->map_count; i++)
-        if (is_moved(&o->maps[i]))
-            cut(&data, o->maps[i].from);
-    es_converted_set(out, FMT_KEY_DATA, data);
+    if (!maps_data)
+        es_converted_set(out, FMT_KEY_DATA, take_rest(o, object, found, room));
     return true;
 }

@@ -35,13 +35,24 @@ struct esdb_text es_mapping_find(struct esdb_text json, struct esdb_text path);
 struct esdb_text es_mapping_unknown_column(const struct esdb_import_map *map,
                                            bool (*is_column)(void *context, struct esdb_text name), void *context);
 
+/* What follows from the maps alone, and so is worked out once for all objects. */
+struct es_mapping {
+    const struct esdb_import_options *o;
+    enum fmt_envelope_key targets[ES_MAPS_MAX]; /* the key that each map sets */
+    size_t text_len;                            /* of all keys, paths and templates */
+    size_t braces;                              /* in all templates: each may begin a path or a file's name */
+};
+
+/* The options are borrowed, and have passed es_mapping_check(). Call it again if their maps change. */
+void es_mapping_init(struct es_mapping *m, const struct esdb_import_options *o);
+
 /* Returns the size of the room that es_mapping_take() needs for an object of `len` bytes. */
-size_t es_mapping_room(const struct esdb_import_options *o, const struct es_file_names *file, size_t len);
+size_t es_mapping_room(const struct es_mapping *m, const struct es_file_names *file, size_t len);
 
 /* Converts an object, which is valid JSON without white space. The values of out->key point into it or into `room`.
  * `file` may be NULL. False: see out->wrong. */
-bool es_mapping_take(const struct esdb_import_options *o, const struct es_file_names *file, struct esdb_text object,
-                     char *room, struct es_converted *out);
+bool es_mapping_take(const struct es_mapping *m, const struct es_file_names *file, struct esdb_text object, char *room,
+                     struct es_converted *out);
 
 /* Returns whether the input is a sequence or an array of JSON values. */
 static inline bool es_reads_json(const struct esdb_import_options *o) {

@@ -25,6 +25,7 @@ struct place {
 };
 
 struct row_field {
+    const char *begin; /* in the input, before spaces and a quote */
     struct esdb_text text;
     bool is_quoted;
     bool has_quotes;      /* the text contains doubled quotes */
@@ -191,6 +192,7 @@ static inline bool take_quoted_in_line(const struct es_ingest *g, struct place *
 static inline enum es_ingest_result next_field(struct es_ingest *g, struct place *p, struct row_field *f) {
     const char *at = after_spaces(g, p->at, p->end);
 
+    f->begin = p->at;
     f->has_backslashes = g->dialect.has_backslashes;
     if (at < p->end && *at == '"') {
         if (quotes_span_lines(g)) {

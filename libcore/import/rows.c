@@ -1,6 +1,7 @@
 /* rows.c: see rows.h. The functions for a part of a row return ES_INGEST_EVENT if that part is complete and valid. */
 #include "libcore/import/rows.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -21,12 +22,16 @@ static bool is_name(const struct es_rows *r, struct esdb_text text) {
 
 /* ---- values ---- */
 
+static bool may_begin_scalar(char c) {
+    return fmt_is_digit(c) || c == '-' || c == 't' || c == 'f' || c == 'n';
+}
+
 static bool is_scalar(struct esdb_text text) {
     struct fmt_json_error err;
     struct fmt_json_value v;
 
-    return text.len > 0 && strchr("-0123456789tfn", *text.at) &&
-           fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK && v.len == text.len; /* no line break after it */
+    return text.len > 0 && may_begin_scalar(*text.at) && fmt_json_scan(text.at, text.len, &v, &err) == FMT_JSON_OK &&
+           v.len == text.len; /* no line break after it */
 }
 
 /* Returns whether a JSON number is beyond what programs can hold, and so rather an id like 12e3456. */
@@ -60,7 +65,7 @@ static bool has_separator(struct esdb_text text) {
         const char *at = text.at + i;
         size_t space = thousands_space((struct esdb_text){at, text.len - i});
 
-        if (space == 0 && !strchr("0123456789.,-", *at))
+        if (space == 0 && !fmt_is_digit(*at) && *at != '.' && *at != ',' && *at != '-')
             return false;
         found |= i > 0 && (space > 0 || *at == ',');
         i += space > 0 ? space - 1 : 0;
@@ -136,7 +141,7 @@ static bool put_surplus(struct es_ingest *g, size_t number, const struct row_fie
 
 /* ---- rows ---- */
 
-/* Properties of a row, determined before it is parsed. */
+/* Properties of a row, determined before it is converted. */
 struct outline {
     size_t fields;
     size_t repeated; /* fields that are the name of their own column */
@@ -147,15 +152,19 @@ struct outline {
     const char *end;
 };
 
-static enum es_ingest_result look_ahead(struct es_ingest *g, struct place p, struct outline *o) {
-    const struct es_rows *r = &g->rows;
+/* Splits a row into rows.fields, and outlines it. */
+static enum es_ingest_result split_row(struct es_ingest *g, struct place p, struct outline *o) {
+    struct es_rows *r = &g->rows;
     struct row_field f = {.is_last = false};
     enum es_ingest_result answer;
     bool may_be_header = true;
 
+    es_buffer_clear(&r->fields);
     for (; !f.is_last; o->fields++) {
         if ((answer = next_field(g, &p, &f)) != ES_INGEST_EVENT)
             return answer;
+        if (o->fields < COLUMNS_MAX && es_buffer_add(&r->fields, &f, sizeof f) != 0)
+            return ES_INGEST_FAILED;
         struct esdb_text text = trimmed(f.text);
 
         o->repeated +=
@@ -290,7 +299,7 @@ static void doubt_header(struct es_rows *r, struct esdb_text row, const struct o
 static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const struct outline *o) {
     struct es_rows *r = &g->rows;
     size_t len = (size_t)(o->end - p.at), size = 2;
-    struct row_field f = {.is_last = false};
+    const struct row_field *fields = (const void *)r->fields.at;
 
     if (o->fields > r->count && !g->dialect.is_exact && runs_into_header(g, p))
         return es_ingest_bad(g, p.at,
@@ -315,15 +324,15 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     if (es_buffer_reserve(&r->object, size + 6 * len) != 0)
         return ES_INGEST_FAILED;
     r->object.at[r->object.len++] = '{';
+    assert(r->fields.len == o->fields * sizeof *fields);
     for (size_t i = 0; i < o->fields; i++) {
-        const char *at = p.at;
-
-        next_field(g, &p, &f);
-        bool is_named = i < r->count ? put_field(g, &r->columns[i], &f) : put_surplus(g, i + 1, &f);
+        const struct row_field *f = &fields[i];
+        bool is_named = i < r->count ? put_field(g, &r->columns[i], f) : put_surplus(g, i + 1, f);
 
         if (!is_named)
-            return es_ingest_bad(g, at, "column %zu has a value here, but no name in the header; give it one there%s",
-                                 i + 1, g->dialect.is_ragged ? "" : ", or number it with --ragged");
+            return es_ingest_bad(g, f->begin,
+                                 "column %zu has a value here, but no name in the header; give it one there%s", i + 1,
+                                 g->dialect.is_ragged ? "" : ", or number it with --ragged");
     }
     r->object.at[r->object.len++] = '}';
     return ES_INGEST_EVENT;
@@ -339,7 +348,7 @@ static enum es_ingest_result find_row(struct es_ingest *g, struct place *p, stru
         p->at += o->has_bom ? FMT_BOM_LEN : 0;
         if (p->at == p->end)
             return p->eof ? ES_INGEST_END : ES_INGEST_MORE;
-        if ((answer = look_ahead(g, *p, o)) != ES_INGEST_EVENT || !is_skipped(g, p->at, o))
+        if ((answer = split_row(g, *p, o)) != ES_INGEST_EVENT || !is_skipped(g, p->at, o))
             return answer;
     }
 }
@@ -361,7 +370,7 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
     g->rows.warning[0] = '\0';
     if ((answer = take_row(g, p, &o)) != ES_INGEST_EVENT)
         return answer;
-    g->envelope = (struct fmt_envelope){.whole = {p.at, (size_t)(o.end - p.at)}};
+    g->envelope = (struct fmt_envelope){.whole = {.at = p.at, .len = (size_t)(o.end - p.at)}};
     return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), 0, e);
 }
 

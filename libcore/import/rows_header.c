@@ -23,11 +23,12 @@ static void forget_header(struct es_rows *r) {
         free(r->columns[--r->count].key);
     free(r->columns);
     free(r->names);
-    *r = (struct es_rows){.object = r->object};
+    *r = (struct es_rows){.fields = r->fields, .object = r->object};
 }
 
 void es_rows_release(struct es_rows *r) {
     forget_header(r);
+    es_buffer_release(&r->fields);
     es_buffer_release(&r->object);
 }
 
