@@ -8,6 +8,7 @@
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/log_tail.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
 /* Returns how far back the jump of a stream's n-th event (n > 0) goes: Myers' skew-binary rule. n is a sum of numbers
@@ -203,6 +204,13 @@ static int pass_frame(esdb *db, uint32_t events, struct key_run *run, const stru
 
 /* ---- frames of the log ---- */
 
+/* Takes each large page of the log out of memory once it is indexed, or an import would keep whole segments there. The bytes
+ * between `from` and `to` were indexed last. */
+static void forget_indexed(const struct es_segment *seg, uint64_t from, uint64_t to) {
+    if (from / ES_LARGE_PAGE < to / ES_LARGE_PAGE)
+        es_segment_forget(seg, (size_t)(from - from % ES_LARGE_PAGE), (size_t)(to - to % ES_LARGE_PAGE));
+}
+
 /* Reads the event at `next`, and advances `next`. */
 static int see(esdb *db, const struct es_segment *seg, uint64_t end, struct addition *next, struct addition *out) {
     *out = *next;
@@ -282,6 +290,7 @@ static int replay(esdb *db, struct es_segment *seg, const struct fmt_mark *tail,
         int rc = replay_frame(db, seg, &f, offset);
         if (rc < 0)
             return rc;
+        forget_indexed(seg, offset, offset + f.frame_len);
         offset += f.frame_len;
         frames = f.index;
     }
@@ -343,7 +352,9 @@ static int copy_entry(esdb *db, struct es_segment *seg, struct es_live *old, uin
     if ((uint32_t)(a.stream_hash >> 32) != e.stream_hash)
         return ESDB_ECORRUPT; /* the log has changed since it was indexed */
     collect_keys(&a);
-    return add(db, seg, &a, run);
+    int rc = add(db, seg, &a, run);
+    forget_indexed(seg, a.offset, a.offset + a.event.event_len);
+    return rc;
 }
 
 /* Replaces an intact index that is full with a larger one, which is cheaper than looking up every name again. It is

@@ -601,6 +601,41 @@ static void an_index_that_grows_for_an_import_is_filled_through_its_mapping(void
     test_model_release(&m);
 }
 
+/* Returns how many kilobytes of the mapping that begins here are in this process's memory. */
+static unsigned long resident_kb(const void *map) {
+    char line[PATH_MAX + 128];
+    bool is_ours = false;
+    FILE *f = fopen("/proc/self/smaps", "r");
+    assert_non_null(f);
+    do {
+        assert_non_null(fgets(line, sizeof line, f));
+        is_ours |= strtoull(line, NULL, 16) == (uintptr_t)map;
+    } while (!is_ours || strncmp(line, "Rss:", 4) != 0);
+    fclose(f);
+    return strtoul(line + 4, NULL, 10);
+}
+
+static void indexing_an_import_does_not_keep_the_log_in_memory(void **state) {
+    (void)state;
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct esdb_receipt r;
+    struct es_segment *seg;
+    static char data[64 << 10];
+    memset(data, '1', sizeof data - 1);
+    test_store_open(&s, 64u << 20);
+    for (int frame = 0; frame < 6; frame++) { /* of 4 MiB each; the fifth enlarges the index */
+        esdb_batch_clear(s.batch);
+        for (int i = 0; i < 64; i++)
+            test_add(s.batch, "s", "t", NULL, data);
+        assert_done(esdb_append(s.db, s.batch, ESDB_NO_WAIT, &r, &err), &err);
+        assert_done(esdb_catch_up(s.db, &err), &err);
+    }
+    assert_done(es_segment_open(s.db, 1, &seg, &err), &err);
+    assert_in_range(resident_kb(seg->map), 0, 8 << 10);
+    test_store_close(&s);
+}
+
 /* As far as a writer may have come: only the header of its frame is in the file. */
 static void write_header(const struct test_store *s, uint32_t count) {
     struct fmt_head *h = test_head_map(s);
@@ -679,6 +714,7 @@ int main(void) {
         cmocka_unit_test(contending_batches_keep_the_index_mapped_and_complete),
         cmocka_unit_test(an_import_takes_no_places_along_into_the_next_segment),
         cmocka_unit_test(an_index_that_grows_for_an_import_is_filled_through_its_mapping),
+        cmocka_unit_test(indexing_an_import_does_not_keep_the_log_in_memory),
         cmocka_unit_test(a_table_made_during_an_import_says_nothing_of_later_frames),
         cmocka_unit_test(ids_with_one_bucket_are_told_apart),
     };
