@@ -322,7 +322,9 @@ static int open_store(const struct parsed *p, esdb **out) {
     if ((status = open_directory(cmd_has("create"), out)) != 0)
         return status;
     esdb_set_checking(*out, cmd_has("check"));
-    if (p->request.has_timeout)
+    if (p->request.has_timeout && cmd_has("follow") && p->request.timeout_ms > ES_USUAL_WAIT_MS)
+        cmd_wait_up_to(p->request.timeout_ms); /* no signal would end the store's own time-out */
+    else if (p->request.has_timeout)
         esdb_set_lock_timeout(*out, (int)p->request.timeout_ms);
     return 0;
 }

@@ -32,9 +32,13 @@ static bool is_running(void) {
     return !cmd_stopped;
 }
 
-void cmd_wait_long(void) {
+void cmd_wait_up_to(uint64_t timeout_ms) {
     feeds_watchdog = true;
-    es_allow_long_waits(limit_ms(), is_running);
+    es_allow_long_waits(timeout_ms, is_running);
+}
+
+void cmd_wait_long(void) {
+    cmd_wait_up_to(limit_ms());
 }
 
 int cmd_first_timeout_ms(void) {

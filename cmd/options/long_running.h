@@ -9,6 +9,9 @@
  * feeds the watchdog of the service manager. */
 void cmd_wait_long(void);
 
+/* The same with another limit. The store must keep the usual time-out. */
+void cmd_wait_up_to(uint64_t timeout_ms);
+
 /* Returns the time-out that such a tool gives to its store: the usual one, unless a shorter one is configured. */
 int cmd_first_timeout_ms(void);
 
