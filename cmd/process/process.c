@@ -10,6 +10,7 @@
 
 #include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
+#include "cmd/process/status_line.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/utf8.h"
 #include "libcore/base/advice.h"
@@ -164,6 +165,7 @@ size_t cmd_make_visible(const char *text, size_t len, const char *keep, char *ou
 void cmd_write_message(const char *text, size_t len) {
     if (cmd_served_message((struct esdb_text){text, len}))
         return;
+    cmd_status_line_clear();
     /* A single write, so that messages of several processes do not mix. There is nowhere to report a failure. */
     while (write(STDERR_FILENO, text, len) < 0 && errno == EINTR)
         ;

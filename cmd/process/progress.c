@@ -6,6 +6,7 @@
 #include "cmd/process/progress.h"
 
 #include "cmd/process/sizes.h"
+#include "cmd/process/status_line.h"
 
 #define FIRST_MS 1000
 #define EVERY_MS 200
@@ -40,23 +41,20 @@ void cmd_progress_update(struct cmd_progress *p, uint64_t done, uint64_t total, 
     p->shown_ms = now;
     name((double)done, amount);
     name((double)done * 1000 / (double)spent, rate);
-    len = snprintf(line, sizeof line, "\r%s %s, %s/s", p->what, amount, rate);
+    len = snprintf(line, sizeof line, "%s %s, %s/s", p->what, amount, rate);
     if (total > 0 && done > 0 && done <= total) {
         uint64_t left = (uint64_t)((double)spent * (double)(total - done) / (double)done / 1000 + 0.5);
 
-        len +=
-            snprintf(line + len, sizeof line - (size_t)len, ", %d %%, %llu:%02u left",
-                     (int)(100.0 * (double)done / (double)total), (unsigned long long)left / 60, (unsigned)(left % 60));
+        snprintf(line + len, sizeof line - (size_t)len, ", %d %%, %llu:%02u left",
+                 (int)(100.0 * (double)done / (double)total), (unsigned long long)left / 60, (unsigned)(left % 60));
     }
-    len += snprintf(line + len, sizeof line - (size_t)len, "\033[K");
-    if (write(STDERR_FILENO, line, (size_t)len) < 0)
-        p->off = true;
+    p->off = !cmd_status_line_show(line);
     p->visible = true;
 }
 
 void cmd_progress_end(struct cmd_progress *p) {
-    if (p->visible && write(STDERR_FILENO, "\r\033[K", 4) < 0)
-        p->off = true;
+    if (p->visible)
+        cmd_status_line_clear();
     p->visible = false;
 }
 
