@@ -5,6 +5,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "libcore/backup/comparing.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/ops/own_node.h"
 
 #define CONFIRM_MS 5000
@@ -19,13 +20,20 @@ void cmd_backup_tell_places(esdb *db) {
     (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
 }
 
+/* Makes the events of a killed writer visible. Events that another process is still syncing have not been acknowledged, so a backup
+ * is complete without them. */
+static int include_left_events(esdb *db, struct esdb_error *err) {
+    const int rc = esdb_confirm(db, CONFIRM_MS, err);
+    return rc == ESDB_EUNAVAILABLE && es_lock_is_held(db, ES_LOCK_SYNC) ? 0 : rc;
+}
+
 uint64_t cmd_backup_begin(esdb *db, bool quiet) {
     struct esdb_error err = {0};
     uint64_t complete_us = es_clock_us();
     if (es_own_node_catch_up(db, &err) != 0) {
         es_warn(ES_WARN_STALE_NODE, ES_STALE_BACKUP_WARNING, err.text);
         complete_us = 0;
-    } else if (!es_is_node(db) && esdb_confirm(db, CONFIRM_MS, &err) < 0) {
+    } else if (!es_is_node(db) && include_left_events(db, &err) < 0) {
         es_warn(ES_WARN_STALE_NODE, "the backup may lack the newest events: %s", err.text);
     }
     if (!quiet)

@@ -4,6 +4,7 @@
 
 #include "libcore/base/long_wait.h"
 #include "libcore/files/backup_end.h"
+#include "libcore/files/lock_probe.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"
@@ -261,6 +262,14 @@ static bool is_time_up(const esdb *db, const struct es_wait *wait) {
            !es_wait_longer(wait, "%s: its newest events are not durable yet", db->path);
 }
 
+static int fail_unsettled(esdb *db, struct esdb_error *err) {
+    if (es_lock_is_held(db, ES_LOCK_SYNC))
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is still syncing the log; try again", db->path);
+    return es_fail(err, ESDB_EUNAVAILABLE,
+                   "%s: a writer has left events that are not durable yet; they appear with the next append%s",
+                   db->path, es_writable(db) ? "" : ", or when a user who may write reads with --consistent");
+}
+
 int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
     const struct es_wait wait = {es_monotonic_ms(), (uint64_t)timeout_ms};
     uint64_t newest = 0;
@@ -274,9 +283,7 @@ int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
         rc = scan_for_newest(db, &newest, err);
     for (unsigned tries = 0; rc == 0 && v.index < newest; tries++) {
         if (tries > 0 && is_time_up(db, &wait))
-            return es_fail(err, ESDB_EUNAVAILABLE,
-                           "%s: a writer has left events that are not durable yet; they appear with the next append%s",
-                           db->path, es_writable(db) ? "" : ", or when a user who may write reads with --consistent");
+            return fail_unsettled(db, err);
         if (tries > 0)
             es_sleep_ms(POLL_MS);
         rc = es_check_poison(db, err);
