@@ -307,7 +307,10 @@ static void report_recorded(struct doctor *d, const struct es_backup_figures *b)
         f.text = cmd_doctor_text("the %s last succeeded %s ago", title_of(b), cmd_doctor_age(b->age_us));
     if (es_backup_is_older(b, d->max_age_us)) {
         f.state = DOCTOR_WARNING;
-        f.advice = "See why the timer or service of esdb-backup has stopped, and run it.";
+        f.advice =
+            b->success_us == 0
+                ? "If esdb-backup is running, wait for its first pass. Otherwise see why it has stopped, and run it."
+                : "See why the timer or service of esdb-backup has stopped, and run it.";
     } else if (d->backup_count == 0) {
         f.text = cmd_doctor_text("%s (only --deep --backup WHERE reads its contents)", f.text);
     }

@@ -310,6 +310,8 @@ END
     run ! esdb-backup -q --follow --once "exec:sh $PWD/transport"
     finds backups warning --backup "exec:sh $PWD/transport"
     assert_output --partial 'first pass has not finished'
+    run -9 esdb-doctor -q
+    assert_output --partial 'wait for its first pass'
 }
 
 @test "an archive that an older copy of the store has left in its folder is a warning" {
