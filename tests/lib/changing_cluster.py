@@ -33,13 +33,12 @@ class Node:
         self.options = []  # for every start
         self.process = None
         self.machine = Machine(f'{self.work}/{name}.machine')
-        self.shim = cluster.shim
+        self.environment = dict(os.environ, LD_PRELOAD=cluster.shim, MACHINE_SWITCHES=self.machine.path) if cluster.shim else None
 
     def start(self, *options):
-        environment = dict(os.environ, LD_PRELOAD=self.shim, MACHINE_SWITCHES=self.machine.path) if self.shim else None
         with open(f'{self.work}/{self.name}.log', 'ab') as log:
             self.process = subprocess.Popen([f'{self.programs}/esdb-raftd', '-c', f'{self.name}.yaml', *self.options, *options],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.work, env=environment)
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.work, env=self.environment)
 
     def stop(self, number=signal.SIGKILL):
         process, self.process = self.process, None
