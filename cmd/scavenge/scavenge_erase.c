@@ -8,6 +8,7 @@
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/os/calls.h"
+#include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
@@ -155,5 +156,5 @@ int cmd_scavenge_erase(esdb *db, const struct cmd_scavenge_request *q) {
     es_close(&announcement);
     if (rc == 0 || (rc == ESDB_EINCOMPLETE && status != 0))
         return status;
-    return cmd_report_compaction(db, rc, &err);
+    return cmd_report_compaction(db, es_erasure_result_once_begun(rc, &err), &err);
 }

@@ -43,6 +43,7 @@ struct erasure {
     bool is_own_current;  /* likewise, of the store's own folder */
     bool is_gathered;     /* this node has the archives of all others */
     bool was_on_record;   /* it repeats an unfinished erasure */
+    bool is_log_pending;  /* it has gone on record, so the next scavenge would erase its events from the log */
     struct es_archive_pass pass;
     struct es_doubts doubts;
     uint64_t logged_by_hash; /* events that unfinished erasures have erased in the log */
@@ -208,7 +209,8 @@ static struct es_erasure_request request_of(const struct erasure *x) {
 static int note_intended(struct erasure *x, struct esdb_error *err) {
     const struct es_erasure_request request = request_of(x);
     const int rc = es_erasure_note_intended(x->db, &request, x->pass.end, err);
-    x->was_on_record = rc == 1;
+    x->was_on_record = rc == ES_INTENT_WAS_ON_RECORD;
+    x->is_log_pending = rc == ES_INTENT_RECORDED;
     return rc < 0 ? rc : 0;
 }
 
@@ -246,8 +248,10 @@ static int erase(struct erasure *x, struct esdb_error *err) {
         rc = note_intended(x, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);
-    if (rc == 0)
-        rc = judge_logged(x, x->pass.end, err);
+    if (rc < 0)
+        return rc;
+    x->is_log_pending = false;
+    rc = judge_logged(x, x->pass.end, err);
     if (rc == 0)
         es_archives_warn_of_missing(x->db, x->pass.end);
     for (esdb_archive *a = x->db->archives; rc == 0 && a; a = a->next)
@@ -279,6 +283,18 @@ static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *e
     return es_archive_note_inherited(db, err);
 }
 
+int es_erasure_result_once_begun(int rc, struct esdb_error *err) {
+    struct esdb_error whole = {0};
+    if (rc != ESDB_EUNAVAILABLE)
+        return rc;
+    if (err) {
+        es_fail(&whole, ESDB_EUNKNOWN, "the erasure has begun; repeat it, because a later step was refused: %s",
+                err->text);
+        *err = whole;
+    }
+    return ESDB_EUNKNOWN;
+}
+
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                  struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err) {
     struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
@@ -297,15 +313,20 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     rc = es_archives_reach(db, &opened, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
-    if (rc == 0)
+    bool has_begun = false;
+    if (rc == 0) {
         rc = erase(&x, err);
+        has_begun = x.is_log_pending || found_any(&x);
+    }
     *are_archives_current = rc == 0 && x.is_own_current;
     release(&x);
     esdb_archive_close(opened);
     es_close(&announcement);
     if (rc == ESDB_EINCOMPLETE && gathered < 0)
         es_notice("%s", elsewhere.text);
-    return rc == 0 ? es_pass_on(err, gathered, &elsewhere) : rc;
+    if (rc == 0)
+        rc = es_pass_on(err, gathered, &elsewhere);
+    return has_begun ? es_erasure_result_once_begun(rc, err) : rc;
 }
 
 int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,

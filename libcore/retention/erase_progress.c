@@ -165,12 +165,14 @@ int es_erasure_note_intended(esdb *db, const struct es_erasure_request *request,
     if (rc == 0 && has_archives(db, &records.notes)) {
         rc = describe(db, request, &r, &why);
         if (rc == 0)
-            rc = keep_news(db, &records, &r) ? add_unsearched(db, &records, &r, end, &why) : 1;
+            rc = keep_news(db, &records, &r) ? add_unsearched(db, &records, &r, end, &why) : ES_INTENT_WAS_ON_RECORD;
+        if (rc == 0)
+            rc = ES_INTENT_RECORDED;
     }
     es_erasure_record_release(&r);
     es_erasure_records_release(&records);
     if (rc == ESDB_ECORRUPT) /* damage must not keep events from being erased; es_erasure_note_begun() reports it */
-        return 0;
+        return ES_INTENT_NOT_RECORDED;
     return rc < 0 ? es_pass_on(err, rc, &why) : rc;
 }
 

@@ -16,7 +16,8 @@ struct es_erasure_request {
 };
 
 /* Records a request before it changes anything, so that an interruption leaves it unfinished. It concerns what is before the
- * position `end`. Does nothing in a store without archives. Returns 1 if it was on record already, 0 if not, or an error. */
+ * position `end`. Does nothing in a store without archives. Returns one of these values, or an error. */
+enum { ES_INTENT_NOT_RECORDED, ES_INTENT_WAS_ON_RECORD, ES_INTENT_RECORDED };
 int es_erasure_note_intended(esdb *db, const struct es_erasure_request *request, uint64_t end, struct esdb_error *err);
 
 /* Records what the pass of a request has left out, unless the request is on record already. */

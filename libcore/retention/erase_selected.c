@@ -379,11 +379,12 @@ int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q,
     if (rc < 0)
         return rc;
     rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
-    if (x->erased < x->count)
-        return rc;
-    /* The log has them all now, so compaction makes up for a failure in the archives. */
-    const int noted = es_erasure_note_repeated(db, &request, &x->pass, err);
-    return rc < 0 ? rc : noted;
+    if (x->erased == x->count) {
+        /* The log has them all now, so compaction makes up for a failure in the archives. */
+        const int noted = es_erasure_note_repeated(db, &request, &x->pass, err);
+        rc = rc < 0 ? rc : noted;
+    }
+    return x->erased > 0 ? es_erasure_result_once_begun(rc, err) : rc;
 }
 
 void es_erasing_release(struct es_erasing *x) {

@@ -1,0 +1,53 @@
+#!/usr/bin/env bats
+# An erasure has several steps. If the store becomes unavailable between them, the status must not say that nothing has changed.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store store --durability none 2>/dev/null
+    for n in 0 1 2; do esdb-append -q -t A --no-data --event-id "e$n" a; done
+}
+
+# erase_in_copy N OPTION...: runs esdb-scavenge on a copy of the store, named N. From its Nth call on the lock file, all locks are busy.
+erase_in_copy() {
+    cp -a store "$1"
+    esdb-append -q -S "$1" -t A --no-data b
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -qq -o "$1.calls" -P "$(realpath "$1/lock")" \
+        -e trace=fcntl -e "inject=fcntl:error=EAGAIN:when=$1+" esdb-scavenge -q -S "$1" "${@:2}"
+}
+
+# refuse_each_step OPTION...: the options erase e1 and e2. A step begins by taking the append lock or the compaction lock.
+refuse_each_step() {
+    local step steps status statuses='' pids=()
+    erase_in_copy 9999 "$@"
+    steps=$(grep -n 'SETLK.*F_WRLCK.*l_start=[02],' 9999.calls | cut -d : -f 1)
+    for step in $steps; do
+        erase_in_copy "$step" "$@" 2>"$step.err" 3>&- & # all at once, since each waits for five seconds
+        pids[step]=$!
+    done
+    for step in $steps; do
+        status=0
+        wait "${pids[step]}" || status=$?
+        statuses+="$status "
+        if [ "$status" -eq 6 ]; then
+            esdb-scavenge -q -S "$step" # it would finish an erasure that is on record
+            assert_equal "$(esdb-read -S "$step" --id e1 --id e2 --count)" 2
+        elif [ "$status" -eq 10 ]; then
+            assert_file_contains "$step.err" 'the erasure has begun; repeat it'
+        fi
+    done
+    assert_regex "$statuses" '^(6 )+(10 )+(0 )*$'
+}
+
+@test "an erasure by id has status 6 only if it has erased nothing" {
+    refuse_each_step --erase e1 --erase e2
+}
+
+@test "an erasure by selection has status 6 only if it has erased nothing" {
+    refuse_each_step --erase-selected a --id e1 --id e2
+}
+
+@test "an erasure that the next scavenge would finish does not have status 6" {
+    esdb-scavenge -q --keep 2 --no-require-snapshot --archive a
+    refuse_each_step --erase e1 --erase e2
+}
