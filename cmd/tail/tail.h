@@ -135,8 +135,9 @@ int cmd_lease_end(const struct tail *t, int status);
 /* Returns whether the delivery stops only because the lease has run out, and may begin again. */
 bool cmd_lease_has_lapsed(void);
 
-/* Replaces cmd_lease_end() in that case, and withdraws the request to stop. False: a signal has come meanwhile. */
-bool cmd_lease_begin_again(const struct tail *t);
+/* Replaces cmd_lease_end() in that case. Withdraws the request to stop, and waits until the follower's progress is saved.
+ * False: a signal has come meanwhile. */
+bool cmd_lease_begin_again(const struct tail *t, struct es_follower *f);
 
 /* Call before an event is printed, and when all output is written. Exits if output is pending at the end of the lease. */
 void cmd_lease_note_output(bool is_pending);

@@ -2,8 +2,8 @@
  * was suspended for too long. A timer first stops the delivery, as SIGTERM does; a process that is still blocked in printing
  * shortly before the lease ends is terminated by _exit().
  *
- * A lease also runs out when the cluster merely has no leader for a while. A follower then stops in the same way, but begins again
- * at its checkpoint, which makes it wait for the cluster. */
+ * A lease also runs out when the cluster merely has no leader for a while. A follower then stops in the same way, but waits for the
+ * cluster, saves its checkpoint, and begins again there. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -107,13 +107,16 @@ static void stop_keeping(void) {
     is_kept = false;
 }
 
-bool cmd_lease_begin_again(const struct tail *t) {
+bool cmd_lease_begin_again(const struct tail *t, struct es_follower *f) {
     stop_keeping();
     if (!replace_stop_signal(SIGALRM, 0))
         return false;
+    if (!cmd_client_variable("MAY_MOVE")) { /* otherwise another node may serve the client sooner */
+        cmd_message("%s: the lease has run out; continuing when the cluster is available", t->name);
+        es_follower_retry_saving(f);
+    }
     if (cmd_is_served()) /* its client connects again */
         cmd_served_decline("the lease has run out");
-    cmd_message("%s: the lease has run out; continuing at the checkpoint when the cluster is available", t->name);
     return true;
 }
 

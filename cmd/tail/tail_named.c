@@ -304,7 +304,7 @@ static bool hold_and_follow(esdb *db, struct tail *t, int *status) {
     else
         *status = opened.cursor ? follow(t, f) : 0;
     if (cmd_lease_has_lapsed() && may_continue(f, *status))
-        again = cmd_lease_begin_again(t);
+        again = cmd_lease_begin_again(t, f);
     else
         *status = cmd_lease_end(t, *status);
     es_follower_close(f);

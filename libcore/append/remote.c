@@ -20,7 +20,7 @@
 #define GRACE_MS 2000     /* the daemon's own time-out comes first, and reports the reason */
 #define GIVE_UP_MS 250    /* without an answer, until the node is checked; also between checks */
 #define SAY_MS 500        /* likewise: most elections are over by then */
-#define EARLY_MS 500      /* a leader, or a client of a busy daemon, may give up this long before the time-out */
+#define AT_ONCE_MS 250    /* a refusal within this time is no time-out */
 #define SLICE_MS 100      /* of a long wait */
 
 /* One append or question, with all its attempts. */
@@ -62,7 +62,8 @@ static bool waits_longer(const esdb *db, const struct call *c) {
 /* Returns whether a call that has ended with rc gets another attempt. Nothing is sent until the node has its daemon and its leader,
  * so that a signal during an outage leaves no new doubt about the outcome. */
 static bool extend(esdb *db, struct call *c, int rc) {
-    bool has_timed_out = c->is_long || es_monotonic_ms() + EARLY_MS >= c->deadline;
+    /* A leader knows only a lower bound of the deadline. After a delay between the nodes, it gives up seconds too early. */
+    bool has_timed_out = c->is_long || rc == ESDB_EUNKNOWN || es_monotonic_ms() >= c->wait.began_ms + AT_ONCE_MS;
     if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUNKNOWN) || !has_timed_out || c->patience == ES_GIVES_UP)
         return false;
     do {

@@ -55,6 +55,7 @@ struct es_consumer {
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+    bool has_failed_to_save; /* at its last attempt */
     bool has_warned_of_overtaking;
     bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
     uint64_t known_parked; /* then: the records of "$parked:NAME" before this version are older than that wait */

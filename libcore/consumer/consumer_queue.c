@@ -285,11 +285,8 @@ void es_queue_forget(struct es_consumer *c, uint32_t part) {
     k->dropped_count = kept;
 }
 
-int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
-                  const struct esdb_subscription_counts *more, unsigned flags) {
-    if (!es_queue_dropped_of(c, part))
-        return esdb_subscription_save(sub, position, more, flags, &c->err);
-
+static int save_with_dropped(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
+                             const struct esdb_subscription_counts *more) {
     struct es_consumer_queue *k = c->queue;
     uint64_t *list = malloc(k->dropped_count * sizeof *list);
     size_t count = 0;
@@ -310,5 +307,14 @@ int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, 
         es_queue_forget(c, part);
     }
     free(list);
+    return rc;
+}
+
+int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
+                  const struct esdb_subscription_counts *more, unsigned flags) {
+    int rc = es_queue_dropped_of(c, part) ? save_with_dropped(c, sub, part, position, more)
+                                          : esdb_subscription_save(sub, position, more, flags, &c->err);
+
+    c->has_failed_to_save = rc != 0;
     return rc;
 }

@@ -98,6 +98,13 @@ int es_follower_save_last(struct es_follower *f, struct esdb_error *err) {
     return es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), err);
 }
 
+void es_follower_retry_saving(struct es_follower *f) {
+    struct es_consumer *c = &f->t.c;
+
+    if (c->has_failed_to_save)
+        es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), NULL);
+}
+
 int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason) {
     f->last = NULL;
     return f->prints ? es_consumer_park_unprinted(&f->t.c, e, reason) : es_pull_park_unprinted(&f->t, e, reason);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
+#include "libcore/base/long_wait.h"
 #include "libcore/base/number.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
@@ -15,7 +16,7 @@
 #include "replicate/net/net.h"
 
 #define CALL_MS 2000u
-#define TIMEOUT_MS 30000u  /* for an election, and for members that have not seen the invitation yet */
+#define TIMEOUT_MS 30000u  /* until a member knows the invitation; it then gets ES_LONG_WAIT_MS to find a majority */
 #define REJECTIONS_MAX 60u /* rounds in which every member is down or rejects the key */
 #define AGAIN_MS 50
 
@@ -160,6 +161,7 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
                          const struct rd_address *address, struct rd_roster *out, struct esdb_error *err) {
     char request[RD_CALL_MAX], key[RD_KEY_TEXT_SIZE], text[RD_ADDRESS_TEXT_SIZE];
     struct round round = {0};
+    bool has_said_why = false;
     if (!invitation->has_secret) {
         *out = invitation->roster;
         return own_record(invitation, out, self->public_key)
@@ -176,7 +178,13 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
         int rc = ask_members(invitation, self, request, &round, out, err);
         if (rc != ESDB_EUNAVAILABLE)
             return rc;
-        if (es_monotonic_ms() - began >= TIMEOUT_MS || (!round.reached && rounds == REJECTIONS_MAX))
+        const uint64_t waited_ms = es_monotonic_ms() - began;
+        if (round.reached && waited_ms >= ES_USUAL_WAIT_MS && !has_said_why) {
+            es_notice("no member has accepted the invitation yet (%s); waiting up to %d minutes", round.causes,
+                      ES_LONG_WAIT_MS / 60000);
+            has_said_why = true;
+        }
+        if (round.reached ? waited_ms >= ES_LONG_WAIT_MS : waited_ms >= TIMEOUT_MS || rounds == REJECTIONS_MAX)
             return es_fail(err, rc,
                            "no member accepted the invitation (%s). Check esdb-cluster status on a member and try "
                            "again; if a newer invitation for %s was issued, use that one",

@@ -5,6 +5,7 @@
 load ../lib/load
 load ../lib/cluster
 load ../lib/http
+load ../lib/membership
 
 setup() {
     esdb_setup
@@ -211,4 +212,51 @@ while True:
         assert_equal "$(lines_of $name.out)" 2
     done
     has_count stopped 1
+}
+
+@test "a subscription whose lease has run out does not repeat what it had delivered" {
+    cluster_start a b
+    export ESDB_STORE=a
+    start_one_server --listen unix:socket
+    put a 1
+    start prints esdb-tail --name prints numbers --ack-every 1h
+    start group esdb-tail --name group --group numbers --ack-every 1h --exec -- cat
+    start served esdb-tail -S unix:socket --name served numbers --ack-every 1h
+    for name in prints group served; do wait_for 60 test -s $name.out; done
+    kill_node b
+    for name in prints group served; do wait_for 60 grep -q 'the lease has run out' $name.err; done
+    start_node b
+    put a 2
+    for name in prints group served; do
+        wait_for 60 grep -q '"data":2' $name.out
+        assert_equal "$name $(jq .data $name.out | xargs)" "$name 1 2"
+    done
+}
+
+@test "an import waits on if the cluster gives up before the time-out" {
+    cluster_start a b
+    export ESDB_STORE=a
+    mv a/esdb.sock daemon.sock
+    start relay python3 "$BATS_TEST_DIRNAME/hasty_relay.py" a/esdb.sock daemon.sock
+    wait_for 60 grep -q listening relay.out
+    import piped
+    kill -STOP "${node_pid[b]}"
+    echo second >piped.in
+    are_waiting piped
+    kill -CONT "${node_pid[b]}"
+    close_pipe piped
+    ends_with 0 piped
+    wait_for 60 has_count piped 2
+    assert_file_contains relay.out shortened
+}
+
+@test "a joining node waits for a majority" {
+    cluster_start a b
+    esdb-cluster invite c -S a --timeout 30s >c.invitation
+    kill_node b
+    join_node c
+    wait_for 60 grep -q 'waiting up to 10 minutes' c.log
+    sleep 30 # sleep: longer than a node tries if no member answers
+    start_node b
+    wait_for 60 healthy c
 }
