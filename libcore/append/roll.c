@@ -136,16 +136,26 @@ static int roll_now(esdb *db, struct es_tail *tail, struct esdb_error *err) {
     return rc == 0 ? write_barrier(db, tail, 0, err) : rc;
 }
 
-int es_await_visible(esdb *db, uint64_t index, struct esdb_error *err) {
+/* ESDB_PAUSED: the time is over. */
+static int await_frame(esdb *db, uint64_t index, struct esdb_error *err) {
     const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
     struct es_horizon visible = {0};
     int rc;
     while ((rc = es_horizon(db, &visible, err)) == 0 && visible.index < index) {
         if (es_monotonic_ms() - wait.began_ms > wait.timeout_ms &&
             !es_wait_longer(&wait, "%s: this node is behind the leader", db->path))
-            return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind the leader; try again", db->path);
+            return ESDB_PAUSED;
         es_sleep_ms(POLL_MS);
     }
+    return rc;
+}
+
+int es_await_visible(esdb *db, uint64_t index, struct esdb_error *err) {
+    const int rc = await_frame(db, index, err);
+    if (rc == ESDB_PAUSED) /* ESDB_EUNAVAILABLE would promise that nothing was written */
+        return es_fail(err, ESDB_EUNKNOWN,
+                       "%s: the cluster has recorded a change, but this node is behind the leader; try again",
+                       db->path);
     return rc;
 }
 
@@ -160,7 +170,11 @@ static int roll_replicated(esdb *db, struct esdb_error *err) {
     esdb_batch_close(b);
     if (rc == 0 && r.frame_index == 0)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: the leader's esdb-raftd is too old to end a segment", db->path);
-    return rc == 0 ? es_await_visible(db, r.frame_index, err) : rc;
+    if (rc == 0)
+        rc = await_frame(db, r.frame_index, err);
+    if (rc == ESDB_PAUSED)
+        return es_fail(err, ESDB_EUNAVAILABLE, "%s: this node is behind the leader; try again", db->path);
+    return rc;
 }
 
 int es_roll_now(esdb *db, struct esdb_error *err) {

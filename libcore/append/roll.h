@@ -17,7 +17,7 @@ int es_next_segment(esdb *db, struct es_tail *tail, struct esdb_error *err);
 /* Closes the active segment, whatever its size, and begins the next one with a barrier. No lock held. */
 int es_roll_now(esdb *db, struct esdb_error *err);
 
-/* In a replicated store: waits until a frame that the leader has committed is visible here. ESDB_EUNAVAILABLE: not in
+/* In a replicated store: waits until a frame that the leader has committed is visible here. ESDB_EUNKNOWN: not in
  * time. */
 int es_await_visible(esdb *db, uint64_t index, struct esdb_error *err);
 

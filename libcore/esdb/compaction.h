@@ -155,7 +155,7 @@ ESDB_API int esdb_size_limits(esdb *db, struct esdb_size_limit **out, size_t *co
  * len 0: none). They are also removed from the store's own archives, and from the locations that are open for writing on
  * this handle (esdb_archive_open). *count (may be NULL): number of events. ESDB_ENOTFOUND: none has this id.
  * ESDB_EINCOMPLETE: all this was done, but a missing archive, another location of esdb_archive_places(), or a copy that
- * does not tell its source may still hold some. Other errors as
+ * does not tell its source may still hold some. ESDB_EUNKNOWN: it may have begun, and is unfinished. Other errors as
  * for esdb_archive_open() and esdb_archive_erase(); the call can be repeated. */
 ESDB_API int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
                               struct esdb_error *err);

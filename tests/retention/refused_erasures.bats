@@ -1,11 +1,18 @@
 #!/usr/bin/env bats
 # An erasure has several steps. If the store becomes unavailable between them, the status must not say that nothing has changed.
 load ../lib/load
+load ../lib/cluster
+
+election_timeout=5s # so that the leader stays
 
 setup() {
     esdb_setup
     new_store store --durability none 2>/dev/null
     for n in 0 1 2; do esdb-append -q -t A --no-data --event-id "e$n" a; done
+}
+
+teardown() {
+    cluster_stop
 }
 
 # erase_in_copy N OPTION...: runs esdb-scavenge on a copy of the store, named N. From its Nth call on the lock file, all locks are busy.
@@ -50,4 +57,19 @@ refuse_each_step() {
 @test "an erasure that the next scavenge would finish does not have status 6" {
     esdb-scavenge -q --keep 2 --no-require-snapshot --archive a
     refuse_each_step --erase e1 --erase e2
+}
+
+@test "an erasure that its own node has yet to see does not have status 6" {
+    cluster_start a b c
+    kill_node c
+    cp "$BUILD_DIR/faults/machineshim.so" . # LD_PRELOAD cannot name a path with a space
+    truncate -s 4096 switches
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=./machineshim.so MACHINE_SWITCHES=switches start_node c
+    esdb-append -q -S c --timeout 60s -t A --no-data --event-id e1 s
+    wait_for 60 caught_up
+    printf '\1' 1<>switches # its syncs hang
+    run esdb-scavenge -q -S c --erase e1
+    printf '\0' 1<>switches
+    assert_failure 10
+    assert_equal "$(esdb-read -S a --consistent --timeout 60s --id e1 --count)" 0
 }
