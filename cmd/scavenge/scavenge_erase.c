@@ -8,7 +8,6 @@
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/os/calls.h"
-#include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"

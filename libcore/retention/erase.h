@@ -8,10 +8,6 @@
 int es_events_erase(esdb *db, const struct esdb_event *events, size_t count, struct esdb_text reason, size_t *erased,
                     struct esdb_error *err);
 
-/* Returns the result of an erasure that had taken effect when a step returned `rc`. ESDB_EUNAVAILABLE would promise that nothing
- * has changed, so it becomes ESDB_EUNKNOWN, also in *err. */
-int es_erasure_result_once_begun(int rc, struct esdb_error *err);
-
 /* Removes erased events and permanently deleted streams from the store's own archives, and from the locations that are
  * open for writing. Errors as for esdb_archive_forget(). ESDB_EINCOMPLETE: another location may still hold some.
  * are_current: the former have nothing to remove. */
