@@ -54,7 +54,8 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
     }
     if (loss == MISSING && audit->place_count > 1)
         f.advice = cmd_doctor_text("If it was kept outside the store, put it back from your own copy. If that disk was "
-                                   "ever unmounted, look under its mount point. %s",
+                                   "ever unmounted, look under its mount point. If you have moved it, record that with "
+                                   "esdb-archive relocate. %s",
                                    f.advice);
     cmd_doctor_report(d, f);
 }
@@ -140,6 +141,10 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
         f.state = DOCTOR_UNKNOWN;
         f.text = p->why.text;
         f.advice = "Check that its disk is mounted, or that its server can be reached.";
+        if (!is_own && p->where[0] == '/')
+            f.advice = cmd_doctor_text(
+                "%s If you have moved the archives to a directory NEW, run esdb-archive relocate -S %s %s NEW.",
+                f.advice, d->store, cmd_doctor_word(p->where));
         if (!is_own) {
             f.loss = "if this place is lost for good, give up all events that were archived there:";
             f.last_resort =

@@ -89,8 +89,8 @@ void cmd_show_unexamined(struct cmd_unexamined *u, const char *where) {
     char *now = where[0] == '/' ? es_resolve_path(where) : NULL;
     if (now && strcmp(now, where) != 0)
         cmd_message("not examined: archives in %s, which now leads to %s; record that move first: "
-                    "esdb-archive delete --lost --archive=%s",
-                    where, now, ES_SHELL_WORD(where));
+                    "esdb-archive relocate -S %s %s %s",
+                    where, now, ES_SHELL_WORD(esdb_path(u->db)), ES_SHELL_WORD(where), ES_SHELL_WORD(now));
     else
         cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
     free(now);

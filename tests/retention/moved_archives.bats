@@ -189,12 +189,40 @@ night() {
     ln -s new old
     id=$(esdb-archive read a -n 1 -R --jq .event_id)
     run -9 esdb-scavenge -q --erase "$id"
-    run -0 eval "$(advised 'esdb-archive delete --lost --archive=[^[:space:]]*')"
-    refute_output --partial 'gave up'
+    ESDB_STORE='' run -0 eval "$(advised 'esdb-archive relocate [[:print:]]*')"
     assert_silent night a
     assert_silent esdb-verify -q
     assert_equal "$(esdb-read a --with-archive --count)" 9
     run -3 esdb-archive delete --lost --archive=old
+    rm old
+    assert_silent night a
+}
+
+@test "delete --lost also records a move behind a symbolic link" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    mv -T old new
+    ln -s new old
+    id=$(esdb-archive read a -n 1 -R --jq .event_id)
+    run -9 esdb-scavenge -q --erase "$id"
+    run -0 esdb-archive delete --lost --archive=old
+    refute_output --partial 'gave up'
+    assert_silent night a
+    assert_equal "$(esdb-read a --with-archive --count)" 9
+}
+
+@test "the doctor advises relocate for archives that were moved without it" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    mv old/a new
+    run ! esdb-doctor -q --json
+    assert_output --partial 'record that with esdb-archive relocate'
+    rmdir old
+    run ! esdb-doctor -q --json
+    command=$(advised 'esdb-archive relocate [^"]* NEW')
+    ESDB_STORE='' eval "${command%NEW} new"
+    assert_silent esdb-doctor -q
+    assert_equal "$(esdb-read a --with-archive --count)" 5
 }
 
 @test "archives that were moved out of the store are expected in their new directory, and others in the store" {
