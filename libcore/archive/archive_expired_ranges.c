@@ -16,14 +16,13 @@
 #include "libcore/archive/archive_erasure_records.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
-#include "libcore/os/clock.h"
 #include "libcore/query/one_event.h"
 
 #define TYPE "$archives-expired"
 #define PAGE_RANGES_MAX 100 /* so that a page fits into the smallest segment */
 #define NO_PAGE SIZE_MAX
-#define TRIES 20 /* while other processes are writing pages */
-#define PAUSE_MS 50
+#define TRIES 20          /* while other processes are writing pages */
+#define CATCH_UP_MS 60000 /* for a node of a cluster to get the page that another node has written */
 
 struct range {
     uint64_t stream, from, to;
@@ -280,7 +279,9 @@ int es_expired_ranges_add(esdb *db, const struct es_buffer *deletions, struct es
         release_list(&l);
         if (rc != ESDB_ECONFLICT)
             return es_pass_on(err, rc, &why);
-        es_sleep_ms(PAUSE_MS);
+        rc = esdb_confirm(db, CATCH_UP_MS, err);
+        if (rc < 0)
+            return rc;
     }
     return es_fail(err, ESDB_EUNAVAILABLE, "%s: another process is deleting archives; try again", db->path);
 }

@@ -122,6 +122,23 @@ assert_resumes() {
     assert_resumes c
 }
 
+@test "an expiry on a follower whose sync is slow waits for the record of another node's expiry" {
+    three_nodes
+    for n in a c; do
+        events 3 "of-$n" | esdb-append -q -S $n
+        esdb-scavenge -q -S $n --archive=cold-$n --keep 1 --no-require-snapshot "of-$n"
+    done
+    wait_for 30 caught_up
+    hold_sync_lock c
+    esdb-archive -S a delete -q --archive=cold-a --before 2200-01-01 of-a
+    esdb-archive -S c delete -q --archive=cold-c --before 2200-01-01 of-c 3>&- &
+    expiry=$!
+    sleep 3 # sleep: the sync takes this long
+    release_syncs
+    wait $expiry
+    assert_empty_stdout find cold-a cold-c -type f
+}
+
 @test "a leader that waits for the sync lock for longer than a lock's time-out resumes by itself" {
     extra='disk_timeout: 6s' # a lock's time-out is 5s
     three_nodes_with_small_segments
