@@ -22,7 +22,6 @@
 /* What a quick audit reads at most, which takes a fraction of a second. */
 #define QUICK_FILES 16u
 #define QUICK_BYTES (4u << 20)
-#define LISTS_MS 500u /* how long it waits for the lists of other nodes */
 
 struct auditor {
     esdb *db;
@@ -402,7 +401,7 @@ static int look_again(struct auditor *x, struct esdb_error *err) {
     int rc = 0;
     bool has_heard_all = true;
     if (x->request->asks_nodes && x->db->settings.replicated)
-        rc = es_census_cover_others(x->db, LISTS_MS, &x->on_other_nodes, &has_heard_all, err);
+        rc = es_census_cover_others(x->db, &x->on_other_nodes, &has_heard_all, err);
     x->out->has_silent_node = !has_heard_all;
     x->is_second_look = true;
     return rc == 0 ? look(x, err) : rc;

@@ -6,7 +6,6 @@
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/os/clock.h"
 
-#define LISTS_MS 2000u    /* how long an erasure waits for fresh lists */
 #define PATIENCE_MS 60000 /* without progress, while no node reports a reason: verifying an archive takes seconds */
 #define PAUSE_MAX_MS 200u
 #define LINE_ROOM 512
@@ -75,8 +74,10 @@ bool es_census_is_fresh(const struct es_census *c, uint64_t request) {
     return true;
 }
 
-int es_census_take(esdb *db, uint64_t wait_ms, struct es_census *c, struct esdb_error *err) {
-    const uint64_t deadline = es_monotonic_ms() + wait_ms;
+/* Has all nodes list their archives, and waits for those that respond. A node lists them between copies, which takes long on a slow
+ * disk, and its older list may lack an archive that it has. ESDB_EUSAGE: the local daemon is too old. */
+static int take_census(esdb *db, struct es_census *c, struct esdb_error *err) {
+    const uint64_t deadline = es_monotonic_ms() + PATIENCE_MS;
     unsigned pause_ms = 0;
     int rc = ask(db, "archives refresh", c, err);
     c->asked = c->request;
@@ -89,7 +90,7 @@ int es_census_take(esdb *db, uint64_t wait_ms, struct es_census *c, struct esdb_
 
 void es_census_request(esdb *db) {
     struct es_census c = {0};
-    (void)es_census_take(db, 0, &c, NULL);
+    (void)ask(db, "archives refresh", &c, NULL);
     es_census_release(&c);
 }
 
@@ -109,10 +110,9 @@ static bool has_all_lists(const struct es_census *c) {
     return c->count > 0;
 }
 
-int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, bool *is_whole,
-                           struct esdb_error *err) {
+int es_census_cover_others(esdb *db, struct es_coverage *out, bool *is_whole, struct esdb_error *err) {
     struct es_census c = {0};
-    const bool is_taken = es_census_take(db, wait_ms, &c, NULL) == 0;
+    const bool is_taken = take_census(db, &c, NULL) == 0;
     const int rc = is_taken ? es_census_cover(&c, db, c.self, out, err) : 0;
     if (is_whole)
         *is_whole = is_taken && has_all_lists(&c);
@@ -303,7 +303,7 @@ int es_archives_gather(esdb *db, struct esdb_error *err) {
     int rc = db->settings.replicated ? es_archives_exist(db, &exist, err) : 0;
     if (rc < 0 || !exist)
         return rc;
-    rc = es_census_take(db, LISTS_MS, &w.census, &why);
+    rc = take_census(db, &w.census, &why);
     if (rc == ESDB_EUSAGE)
         rc = check_all_here(db, err);
     else

@@ -125,15 +125,13 @@ struct es_census {
     char *answer; /* owned */
     char self[ES_CENSUS_NAME_ROOM];
     uint64_t request; /* the latest one for fresh lists */
-    uint64_t asked;   /* that of es_census_take() */
+    uint64_t asked;   /* the one that this census has made */
     uint64_t bytes;   /* of archives that this node has sent and received */
     struct es_census_node nodes[ES_CENSUS_NODES_MAX];
     size_t count;
 };
 
-/* Has all nodes list their archives, and waits for that up to wait_ms. ESDB_EUSAGE: the local daemon is too old. */
-int es_census_take(esdb *db, uint64_t wait_ms, struct es_census *c, struct esdb_error *err);
-/* The same without waiting, so that the daemons notice a change at once and not in a few seconds. */
+/* Has all nodes list their archives, so that the daemons notice a change at once and not in a few seconds. Does not wait for that. */
 void es_census_request(esdb *db);
 /* Returns whether all lists that can be had reflect that request. */
 bool es_census_is_fresh(const struct es_census *c, uint64_t request);
@@ -143,7 +141,7 @@ int es_census_cover(const struct es_census *c, const esdb *db, const char *excep
                     struct esdb_error *err);
 /* Takes a census and adds what the other nodes have, which is nothing if the daemon does not answer. *is_whole (may be NULL):
  * each of them has sent a fresh list. */
-int es_census_cover_others(esdb *db, uint64_t wait_ms, struct es_coverage *out, bool *is_whole, struct esdb_error *err);
+int es_census_cover_others(esdb *db, struct es_coverage *out, bool *is_whole, struct esdb_error *err);
 
 /* Before archived events leave the log: waits until a majority of the voters has the archives that were just written to
  * the store's own folder. ESDB_EUNAVAILABLE: the copying does not progress. */

@@ -271,6 +271,22 @@ only_on_stopped_c() {
     has backup $key
 }
 
+@test "a node with a slow disk waits for the lists of the others before it gives up an archive" {
+    strace -o /dev/null true || skip 'needs strace'
+    cluster_start a b c
+    mkdir c/archive
+    touch c/archive/s # in the way of the stream's folder
+    archived a
+    wait_for 30 caught_up
+    kill_node c
+    strace -D -qq -f -o listings -P "$(pwd -P)/c/archive" -e trace=getdents64 -e inject=getdents64:delay_enter=1s \
+        esdb-raftd -c c.yaml 2>>c.log 3>&- 4>&- &
+    node_pid['c']=$!
+    wait_for 30 esdb-read -S c --consistent s --count
+    run -4 esdb-archive -S c delete --lost $key
+    assert_output --partial 'this node has yet to copy'
+}
+
 @test "every node obeys an archive policy, and erases from its directory" {
     cluster_start a b c
     mkdir -p shared/archive
