@@ -39,7 +39,7 @@ struct erased_count {
     const struct es_tombstones *earlier; /* what these hide does not count */
     const struct es_version_range *ranges;
     size_t range_count;
-    uint64_t certain_before;   /* later versions may have been appended after the cut */
+    uint64_t certain_before;   /* readers may not have seen later versions at the cut */
     struct es_buffer archived; /* struct es_version_range, in any order; a summary overlaps others */
     uint64_t certain, possible;
 };
@@ -104,8 +104,9 @@ static int count_erased(struct erased_count *c, struct esdb_error *err) {
 static int name_if_erased(const struct es_truncation_replay *t, struct esdb_text stream,
                           const struct es_tombstones *earlier, const struct es_tombstones *later, uint64_t *named,
                           struct esdb_error *err) {
-    struct erased_count c = {
-        .db = t->to, .stream = stream, .earlier = earlier, .certain_before = es_certain_before(t, stream)};
+    struct erased_count c = {.db = t->to, .stream = stream, .earlier = earlier};
+    /* A link's copy goes with its source, but gets a tombstone only when an archive leaves it out. So it may have gone earlier. */
+    c.certain_before = fmt_is_link_stream(stream) ? 0 : es_certain_before(t, stream);
     c.ranges = es_tombstones_ranges(later, stream, &c.range_count);
     int rc = c.range_count > 0 && es_is_data_stream(stream) ? count_erased(&c, err) : 0;
     const uint64_t count = c.certain + c.possible;

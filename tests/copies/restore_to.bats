@@ -298,6 +298,17 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_regex "$stderr" 'a: may lack up to 1 event that was erased later'
 }
 
+@test "a link's copy that was erased before the point and archived after it is not said to be missing for certain" {
+    add a 1 2 3 4
+    esdb-link create copies a --jq '{data}'
+    esdb-link run --once
+    esdb-scavenge -q --erase a-2
+    mark
+    remove --archive --keep 1 --link copies
+    restore 0 --to "$point" s
+    assert_regex "$stderr" 'copies: may lack up to 1 event that was erased later'
+}
+
 @test "the placeholder of an earlier restore is not named as a loss" {
     add a 1 2
     add filler 1 2 3

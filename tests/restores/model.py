@@ -140,6 +140,15 @@ def of_unknown_length(history: History, end: int, shown: set[Event]) -> set[str]
     return {stream for stream, e in following.items() if e in history.removed and e not in history.in_archives(OWN)} - {e.stream for e in shown}
 
 
+def has_undated_erasure(history: History, end: int) -> bool:
+    """Whether an erased copy from before position `end` was still in the log then, and has left it with a later archive. Only that
+    scavenge gives it a tombstone (FORMAT.md, Links), so a restore cannot tell when it was erased, and may warn that it lacks it."""
+    copies = [e for e in history.events if e.stream == COPIES]
+    erased = [e for e in copies if e.position < end and history.is_erased(e) and e not in history.removed]
+    passing = [next((e for e in copies if e.version > copy.version and e in history.removed), None) for copy in erased]
+    return any(e and (e in history.archived or e in history.expired) and history.removed[e].end > end for e in passing)
+
+
 def losses_of(past: History, shown: set[Event]) -> Losses:
     """What a reader could see at the end of `past`, in the log or in archives, and cannot see in a restored store whose log has `shown`."""
     losses = Losses(set(), set(), {COPIES} if past.link_may_be_stuck else set())
