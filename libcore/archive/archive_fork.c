@@ -7,6 +7,31 @@
 #include "libcore/query/removals.h"
 #include "libcore/stream/origin.h"
 
+struct comparison {
+    esdb *db;
+    struct esdb_text stream;
+    struct es_version_range versions;
+    uint64_t fork_position, own_from;
+    struct es_coverage *have;
+    struct es_archive_rules rules;
+};
+
+static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_removal *, struct esdb_error *),
+                        struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&c->stream, ESDB_WITH_SYSTEM);
+    struct es_stream_filter only;
+    q.from_version = c->versions.from;
+    q.to_version = c->versions.to;
+    int rc = es_stream_filter_init(&only, &q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(c->db, &only, &q, 0, UINT64_MAX, fn, c, err);
+    es_stream_filter_release(&only);
+    return rc;
+}
+
+/* ---- where the histories part ---- */
+
 /* Finds the frame that precedes one. False: there is none, or it cannot be read. */
 static bool find_previous(esdb *db, const struct es_frame_at *at, struct es_frame_at *out) {
     return at->frame.first_position > 0 && es_frame_at(db, at->frame.first_position - 1, out, NULL) == 0;
@@ -41,6 +66,26 @@ static uint64_t find_later_restore(esdb *db, const struct es_archive_manifest *m
     return low < end && follows_restore(db, low) ? low : 0;
 }
 
+static int note_if_begins_after_fork(void *context, const struct es_removal *r, struct esdb_error *err) {
+    struct comparison *c = context;
+    (void)err;
+    if (r->first_position >= c->fork_position)
+        c->own_from = MIN(c->own_from, MAX(r->first_version, c->versions.from));
+    return 0;
+}
+
+/* A restore to a time inside a hole keeps positions whose events it drops, and the store uses their versions again. */
+static uint64_t find_reused(esdb *db, const struct es_archive_manifest *m, uint64_t fork_position) {
+    struct comparison c = {.db = db,
+                           .stream = ES_ARCHIVE_STREAM(m),
+                           .versions = {m->from, m->to},
+                           .fork_position = fork_position,
+                           .own_from = UINT64_MAX};
+    if (m->first_position < fork_position)
+        (void)each_removal(&c, note_if_begins_after_fork, NULL);
+    return c.own_from;
+}
+
 struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_manifest *m) {
     struct es_archive_fork fork = {.certain_end = es_archive_common_end(db, m)};
     if (fork.certain_end > 0)
@@ -48,11 +93,18 @@ struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_ma
     /* If the log has the archive's own history, it shows where that ends. */
     if (fork.restored_end > 0 && (m->history == 0 || es_archive_history_at(db, m->first_position) != m->history))
         fork.possible_end = fork.restored_end;
+    fork.reused_from = find_reused(db, m, es_archive_fork_position(&fork));
     return fork;
+}
+
+uint64_t es_archive_fork_position(const struct es_archive_fork *fork) {
+    return MAX(fork->certain_end, fork->restored_end);
 }
 
 bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e) {
     struct es_frame_at at, previous;
+    if (e->version >= fork->reused_from)
+        return false;
     if (e->position < fork->certain_end)
         return true;
     return e->position < fork->possible_end && es_frame_at(db, e->position, &at, NULL) == 0 &&
@@ -67,29 +119,6 @@ void es_archive_fork_note_other(struct es_archive_fork *fork, const struct esdb_
 
 /* ---- what the store has archived with the same versions ---- */
 
-struct comparison {
-    esdb *db;
-    struct esdb_text stream;
-    struct es_version_range versions;
-    uint64_t fork_position, own_from;
-    struct es_coverage *have;
-    struct es_archive_rules rules;
-};
-
-static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_removal *, struct esdb_error *),
-                        struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(&c->stream, ESDB_WITH_SYSTEM);
-    struct es_stream_filter only;
-    q.from_version = c->versions.from;
-    q.to_version = c->versions.to;
-    int rc = es_stream_filter_init(&only, &q, err);
-    if (rc < 0)
-        return rc;
-    rc = es_removals_each(c->db, &only, &q, 0, UINT64_MAX, fn, c, err);
-    es_stream_filter_release(&only);
-    return rc;
-}
-
 static int cover_if_before_fork(void *context, const struct es_removal *r, struct esdb_error *err) {
     const struct comparison *c = context;
     (void)err;
@@ -101,23 +130,17 @@ static int cover_if_before_fork(void *context, const struct es_removal *r, struc
 
 int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
                           struct es_version_range versions, struct es_coverage *c, struct esdb_error *err) {
-    struct comparison x = {.db = db,
-                           .stream = stream,
-                           .versions = versions,
-                           .fork_position = MAX(fork->certain_end, fork->restored_end),
-                           .have = c};
+    struct comparison x = {
+        .db = db, .stream = stream, .versions = versions, .fork_position = es_archive_fork_position(fork), .have = c};
     const int rc = each_removal(&x, cover_if_before_fork, err);
     return rc < 0 ? rc : es_coverage_join(c, err);
 }
 
 static int note_if_after_fork(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct comparison *c = context;
-    (void)err;
-    if (r->first_position >= c->fork_position)
-        c->own_from = MIN(c->own_from, MAX(r->first_version, c->versions.from));
-    else if (r->last_position >= c->fork_position && r->last_version <= c->versions.to)
+    if (r->last_position >= c->fork_position && r->last_version <= c->versions.to)
         c->own_from = MIN(c->own_from, r->last_version);
-    return 0;
+    return note_if_begins_after_fork(c, r, err);
 }
 
 uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
@@ -125,7 +148,7 @@ uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, 
     struct comparison c = {.db = db,
                            .stream = stream,
                            .versions = versions,
-                           .fork_position = MAX(fork->certain_end, fork->restored_end),
+                           .fork_position = es_archive_fork_position(fork),
                            .own_from = UINT64_MAX};
     if (fork->certain_end == 0 || versions.from > versions.to)
         return UINT64_MAX;

@@ -12,9 +12,14 @@ struct es_archive_fork {
     uint64_t certain_end;  /* events before this position are shared; 0: no restore explains the other history */
     uint64_t possible_end; /* those before this one are, if their times fit the log */
     uint64_t restored_end; /* where the first restore after the archive's time has continued the log; 0: unknown */
+    uint64_t
+        reused_from; /* events from this version on are not shared, whatever their positions; UINT64_MAX: unknown */
 };
 
 struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_manifest *m);
+
+/* Returns the latest position at which the histories may have parted. */
+uint64_t es_archive_fork_position(const struct es_archive_fork *fork);
 
 /* Returns whether an event of that archive is also this store's. False if in doubt. */
 bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e);

@@ -58,6 +58,19 @@ static bool has_other_time(esdb *db, const struct es_archive_manifest *m, const 
            is_other;
 }
 
+/* A restore to a time keeps the whole hole in which that time lies, but drops its later events. Returns whether the archive's last
+ * event was one of them, which shows once the store has removed a newer event with the same version. */
+static bool was_dropped_from_hole(esdb *db, const struct es_archive_manifest *m) {
+    const struct es_settings *s = &db->settings;
+    struct es_frame_at at;
+    bool is_newer = false;
+    if (!s->restored || m->last_position >= s->restored_position || es_frame_at(db, m->last_position, &at, NULL) < 0 ||
+        at.end_position < s->restored_position)
+        return false;
+    return es_removed_had_other_time(db, ES_ARCHIVE_STREAM(m), m->to, 0, m->last_epoch_us, &is_newer, NULL) == 0 &&
+           is_newer;
+}
+
 /* Returns whether the archive's last event belongs to another history: one that it names, or because either store was restored
  * from an older copy in between. If this can no longer be determined, the event counts as this store's own. */
 static bool diverges(esdb *db, const struct es_archive_manifest *m) {
@@ -66,7 +79,7 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
     struct es_horizon v;
     if (es_horizon(db, &v, NULL) < 0)
         return false;
-    if (names_other_history(db, m, v.end_position))
+    if (names_other_history(db, m, v.end_position) || was_dropped_from_hole(db, m))
         return true;
     if (m->last_position >= v.end_position)
         return !s->replicated; /* a node may lag behind */
@@ -140,7 +153,7 @@ static uint64_t end_of_history(esdb *db, const struct es_archive_manifest *m) {
 uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m) {
     const struct es_settings *s = &db->settings;
     if (!s->restored || m->last_position < s->restored_position)
-        return 0;
+        return was_dropped_from_hole(db, m) ? s->restored_position : 0;
     const uint64_t end = end_of_history(db, m);
     return end > s->restored_position ? end : s->restored_position;
 }

@@ -151,3 +151,41 @@ with libesdb.Store("store") as store: print(len(store.load_aggregate("a", archiv
     run -0 esdb-read a --with-archive=out --from "$point" --to "$point" --count
     assert_output 1
 }
+
+@test "after two restores, the shared part of the second archive is not missed because of the first" {
+    local point
+    restore_into_archive
+    add a b4
+    add z y
+    point=$(last_position)
+    add a b5 b6
+    archive a
+    restore_to "$point"
+    run -0 esdb-read a --with-archive=out -R --jq .event_id
+    assert_equal "${lines[*]}" 'a0 a1 a2 a3 b4'
+    rm out/a/4-5.archive
+    run -9 esdb-read a --with-archive=out --count
+}
+
+@test "events that a restore to a time has dropped do not return when their versions are archived again" {
+    local time before
+    add a a0
+    time=$(esdb-read a --jq .epoch_us)
+    add a a1 a2
+    add z z
+    add a a3 a4
+    for before in 1 2; do esdb-scavenge -q --no-require-snapshot --no-compact --archive=out --before-version $before a; done
+    archive a
+    run -0 esdb-backup restore -q --to "$time" store new
+    assert_output --partial 'archives may show some later ones'
+    export ESDB_STORE=$PWD/new
+    add a b1 b2 b3 b4
+    esdb-scavenge -q --no-require-snapshot --archive=other --keep 1 a
+    esdb-stream set --archive=other a
+    esdb-stream set --archive=out z # so that a read opens both directories
+    run -0 esdb-read a --with-archive -R --jq .event_id
+    assert_equal "${lines[*]}" 'a0 b1 b2 b3 b4'
+    run -0 esdb-read a --with-archive --reverse -R --jq .event_id
+    assert_equal "${lines[*]}" 'b4 b3 b2 b1 a0'
+    esdb-verify -q
+}

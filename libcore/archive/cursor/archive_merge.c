@@ -28,6 +28,7 @@ struct run {
     struct es_time_trail earlier; /* what precedes the archive, if an event inherits from there */
     char *name;                   /* only if the events of its other history are left out; owned */
     struct es_archive_fork fork;
+    uint64_t fork_position; /* as the manifest alone tells it */
     const struct es_archived_stream *stream;
     struct es_version_range omitted; /* spans the wanted events of the other history so far; from > to: none */
 };
@@ -368,7 +369,7 @@ static void judge_omitted(struct es_archive_merge *m, const struct run *r, struc
     omitted.to = MIN(omitted.to, r->stream->wanted.to);
     if (omitted.from > omitted.to)
         return;
-    es_archived_stream_cover_own(r->stream, omitted, &own);
+    es_archived_stream_cover_own(r->stream, omitted, r->fork_position, &own);
     if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, omitted, &own))
         note_other_history(m, r->name);
     es_coverage_release(&own);
@@ -385,6 +386,7 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
     x->kept = (struct es_spooled){0};
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && m->sieve.q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) {
         r->fork = es_archive_fork_find(m->sieve.db, &x->manifest);
+        r->fork_position = es_archive_fork_position(&r->fork);
         r->name = x->name;
         x->name = NULL;
         if (x->has_unremoved && r->fork.certain_end == 0)
