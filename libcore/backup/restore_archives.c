@@ -241,19 +241,24 @@ static const struct es_audit_request own_keys = {.depth = ES_AUDIT_KEYS};
 static int give_up(struct es_restored_archives *x, const struct es_archive_entry *absent, uint64_t from, uint64_t to,
                    bool is_news, struct esdb_error *err) {
     const struct esdb_text stream = ES_ARCHIVE_STREAM(absent);
-    const struct es_archive_deletion d = {.stream = es_origin_name(x->to->settings.user.store_id, stream),
-                                          .from = MAX(from, absent->from),
-                                          .to = MIN(to, absent->to)};
+    struct es_archive_deletion d = {.stream = es_origin_name(x->to->settings.user.store_id, stream),
+                                    .from = MAX(from, absent->from),
+                                    .to = MIN(to, absent->to)};
     struct es_stream_tombstones now;
     if (d.from > d.to)
         return 0;
     int rc = es_tombstones_of(x->to, stream, UINT64_MAX, &now, err);
-    if (rc == 0 && is_news && d.to >= now.deleted_before) {
+    while (rc == 0 && d.from <= d.to &&
+           es_tombstones_in_ranges(now.erased, d.from)) /* no archive is expected to have it */
+        d.from++;
+    if (rc != 0 || d.from > d.to)
+        return rc;
+    if (is_news && d.to >= now.deleted_before) {
         es_notice("%.*s: lacks versions %" PRIu64 "..%" PRIu64 ", whose archive was deleted or given up later",
                   (int)stream.len, stream.at, MAX(d.from, now.deleted_before), d.to);
         x->lost++;
     }
-    return rc == 0 ? es_archive_append_deletion(x->to, &d, err) : rc;
+    return es_archive_append_deletion(x->to, &d, err);
 }
 
 static int give_up_like_source(struct es_restored_archives *x, const struct es_archive_rules *source,

@@ -309,6 +309,20 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_regex "$stderr" 'copies: may lack up to 1 event that was erased later'
 }
 
+@test "a second restore does not take a link's erased copy for a deleted archive" {
+    add a 1 2 3 4
+    esdb-link create copies a --jq '{data}'
+    esdb-link run --once
+    esdb-scavenge -q --erase a-2
+    remove --archive=cold --keep 1 --link copies
+    mark
+    add filler 1
+    esdb-backup restore -q --to "$point" s first
+    ESDB_STORE=first add filler 2
+    restore 0 --to "$point" first
+    assert_equal "$stderr" ''
+}
+
 @test "the placeholder of an earlier restore is not named as a loss" {
     add a 1 2
     add filler 1 2 3
