@@ -7,7 +7,7 @@ import re
 import shlex
 
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
-from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, has_undated_erasure, losses_of, of_unknown_length
+from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, has_undated_erasure, has_undated_miss, losses_of, of_unknown_length
 from places import repeat_later_changes, take_later_changes
 from steps import Mount, RepeatErasures, Step, run_scavenge
 from world import Result, Saved, World
@@ -173,6 +173,8 @@ class Restore(Step):
         if has_undated_erasure(state, end) and f'{COPIES}: may lack up to' in result.err:
             losses.possible.add(COPIES)
         if past.link_may_be_stuck and f'link {COPIES} may miss' in result.err:  # its checkpoint of that time is lost
+            losses.possible.add(STREAMS[0])
+        if has_undated_miss(state, past) and f'link {COPIES} may miss' in result.err:
             losses.possible.add(STREAMS[0])
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
         repeat_later_changes(world, end)

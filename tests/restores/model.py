@@ -62,6 +62,7 @@ class History:
     moves: dict[str, tuple[str, Span]] = dataclasses.field(default_factory=dict)  # where the archives of a former place are now
     expired: dict[Event, Span] = dataclasses.field(default_factory=dict)  # their archives were deleted
     lost: set[Event] = dataclasses.field(default_factory=set)  # in a salvage; an archive that passes them gives them up
+    left_out: set[Event] = dataclasses.field(default_factory=set)  # erased; a restore has kept the record that calls them archived
     expiry_end: int = 0  # the position after the newest list of expired archives; compaction removes the older lists
     disk: int = 0  # the step that chose the present place outside the store
     link_may_be_stuck: bool = False
@@ -106,6 +107,13 @@ class History:
     def continues(self, earlier: History) -> bool:
         return self.spans[:len(earlier.spans)] == earlier.spans
 
+    def left_out_later(self, end: int) -> set[Event]:
+        """The erased events before position `end` that a later scavenge has passed while it archived their stream."""
+        def is_passed(erased: Event) -> bool:
+            following = min((e for e in self.removed if e.stream == erased.stream and e > erased), default=None)
+            return following is not None and (following in self.archived or following in self.expired) and self.removed[following].end > end
+        return {e for e in self.events if e.position < end and self.is_erased(e) and e not in self.removed and is_passed(e)}
+
     def cut(self, end: int) -> History:
         """This history as it was before position `end`, except that erasures stay, and so do the archives of later times."""
         past = self.copy()
@@ -115,6 +123,7 @@ class History:
         past.removed = {e: span for e, span in self.removed.items() if e.position < end}
         past.archived = {e: place for e, place in self.archived.items() if e.position < end}
         past.expired = {e: span for e, span in self.expired.items() if e.position < end}
+        past.left_out = {e for e in self.left_out if e.position < end} | self.left_out_later(end)
         past.erased = {name: span for name, span in self.erased.items() if name in names}
         past.unfinished = {name: span for name, span in self.unfinished.items() if name in names}
         past.link_runs = [span for span in self.link_runs if span.start < end]
@@ -143,10 +152,15 @@ def of_unknown_length(history: History, end: int, shown: set[Event]) -> set[str]
 def has_undated_erasure(history: History, end: int) -> bool:
     """Whether an erased copy from before position `end` was still in the log then, and has left it with a later archive. Only that
     scavenge gives it a tombstone (FORMAT.md, Links), so a restore cannot tell when it was erased, and may warn that it lacks it."""
-    copies = [e for e in history.events if e.stream == COPIES]
-    erased = [e for e in copies if e.position < end and history.is_erased(e) and e not in history.removed]
-    passing = [next((e for e in copies if e.version > copy.version and e in history.removed), None) for copy in erased]
-    return any(e and (e in history.archived or e in history.expired) and history.removed[e].end > end for e in passing)
+    return any(e.stream == COPIES for e in history.left_out_later(end))
+
+
+def has_undated_miss(history: History, past: History) -> bool:
+    """Whether the link had missed an archived event by the end of `past`, and its source was scavenged again later. That may have
+    replaced the earlier records with a summary, so a restore cannot tell when the event left the log, and may warn of the miss."""
+    removals = {e: span for e, span in history.removed.items() if e.stream == STREAMS[0] and e in history.archived}
+    return (bool(past.link_runs) and any(past.link_runs[-1].end <= e.position < past.end for e in removals)
+            and any(span.end > past.end for span in removals.values()))
 
 
 def losses_of(past: History, shown: set[Event]) -> Losses:

@@ -144,7 +144,7 @@ class Scavenge(Step):
             old = []
         else:
             world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
-        may_end_archiving = not place and any(e.stream == self.stream for e in (*store.archived, *store.expired))
+        may_end_archiving = not place and any(e.stream == self.stream for e in (*store.archived, *store.expired, *store.left_out))
         warnings = [line for line in result.err.splitlines() if not (may_end_archiving and 'without an archive' in line)]
         if result.status == 0 and warnings and not (world.is_away or store.shared_places or store.unfinished):
             world.complain('an ordinary scavenge prints a warning', result)
