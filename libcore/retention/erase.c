@@ -283,6 +283,10 @@ static int begin_erasing(esdb *db, struct esdb_text reason, struct esdb_error *e
     return es_archive_note_inherited(db, err);
 }
 
+int es_erasure_catch_up(esdb *db, struct esdb_error *err) {
+    return db->settings.replicated && db->flags & ESDB_APPEND ? esdb_confirm(db, db->lock_timeout_ms, err) : 0;
+}
+
 int es_erasure_result_once_begun(int rc, struct esdb_error *err) {
     struct esdb_error whole = {0};
     if (rc != ESDB_EUNAVAILABLE)
@@ -305,6 +309,8 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
         return 0;
     memset(counts, 0, id_count * sizeof *counts);
     int rc = begin_erasing(db, reason, err);
+    if (rc == 0)
+        rc = es_erasure_catch_up(db, err);
     if (rc < 0)
         return rc;
     int announcement = es_announce_erasure(db);

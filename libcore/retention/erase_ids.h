@@ -15,6 +15,9 @@ int es_id_as_stored(struct esdb_text id, struct esdb_text source, char room[ES_M
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                  struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err);
 
+/* Call before searching for events to erase: a node that is behind would miss some. A handle that only reads does not wait. */
+int es_erasure_catch_up(esdb *db, struct esdb_error *err);
+
 /* Returns the result of an erasure that had taken effect when a step returned `rc`. ESDB_EUNAVAILABLE would promise that nothing
  * has changed, so it becomes ESDB_EUNKNOWN, also in *err. */
 int es_erasure_result_once_begun(int rc, struct esdb_error *err);

@@ -344,7 +344,9 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     hidden_too.flags |= ES_WITH_HIDDEN;
     if (q->type_count > 0)
         warn_of_former_types(db, q);
-    int rc = es_archive_note_inherited(db, err);
+    int rc = es_erasure_catch_up(db, err);
+    if (rc == 0)
+        rc = es_archive_note_inherited(db, err);
     if (rc == 0)
         rc = find_logged(&s, &hidden_too, err);
     if (rc == 0 && db->flags & ESDB_APPEND)

@@ -59,7 +59,8 @@ refuse_each_step() {
     refuse_each_step --erase e1 --erase e2
 }
 
-@test "an erasure that its own node has yet to see does not have status 6" {
+# All three nodes have the event e1, and then the syncs of c hang.
+hang_follower() {
     cluster_start a b c
     kill_node c
     cp "$BUILD_DIR/faults/machineshim.so" . # LD_PRELOAD cannot name a path with a space
@@ -67,9 +68,22 @@ refuse_each_step() {
     ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=./machineshim.so MACHINE_SWITCHES=switches start_node c
     esdb-append -q -S c --timeout 60s -t A --no-data --event-id e1 s
     wait_for 60 caught_up
-    printf '\1' 1<>switches # its syncs hang
+    printf '\1' 1<>switches
+}
+
+@test "an erasure that its own node has yet to see does not have status 6" {
+    hang_follower
     run esdb-scavenge -q -S c --erase e1
     printf '\0' 1<>switches
     assert_failure 10
     assert_equal "$(esdb-read -S a --consistent --timeout 60s --id e1 --count)" 0
+}
+
+@test "an erasure on a node that is behind is refused, and does not deny the event" {
+    hang_follower
+    esdb-append -q -S a --timeout 60s -t B --no-data --event-id e2 s
+    run -6 esdb-scavenge -q -S c --erase e2
+    run -6 esdb-scavenge -q -S c --erase-selected s --type B
+    printf '\0' 1<>switches
+    wait_for 60 esdb-scavenge -q -S c --erase e2
 }
