@@ -86,6 +86,7 @@ def use_restored(world: World, past: History, source: Saved, owed: set[Event]) -
     """Makes `new` the store. Its log must show `owed`, and may show what was removed after the end of `past`."""
     world.replace_store('new', source)
     store = world.store = past.copy()
+    store.ancestors.add(store.incarnation)
     store.incarnation = world.step
     log = read_log(world)
     optional = [e for e, span in past.removed.items() if not past.is_erased(e) and had_happened(span, past.end) is not Answer.YES]

@@ -65,6 +65,7 @@ class History:
     left_out: set[Event] = dataclasses.field(default_factory=set)  # erased; a restore has kept the record that calls them archived
     expiry_end: int = 0  # the position after the newest list of expired archives; compaction removes the older lists
     disk: int = 0  # the step that chose the present place outside the store
+    ancestors: set[int] = dataclasses.field(default_factory=set)  # the incarnations from which this one was restored
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
 

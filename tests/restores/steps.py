@@ -349,6 +349,7 @@ def truncates_erased(store: History, before: History | None, unread: set[Event])
     """Whether a new truncation covers an unread event that had been erased. It records only the positions of its first and last
     event, so a reader that stands between them cannot tell whether it has missed any other."""
     truncated = {e.stream for e in store.removed.keys() - (before.removed.keys() if before else set())}
+    truncated |= {e.stream for e in store.left_out - (before.left_out if before else set())}
     return any(e.stream in truncated and store.is_erased(e) and all(e.version < kept.version for kept in store.visible(e.stream)) for e in unread)
 
 
@@ -357,6 +358,12 @@ def restates_removal(store: History, before: History | None) -> bool:
     if before is None or before.incarnation in (0, store.incarnation):
         return False
     return any(e.stream in FOLLOWED for e in before.removed)
+
+
+def is_beyond_comparison(store: History, before: History) -> bool:
+    """Whether the reader comes from a restored copy from which the store does not descend, and the store has removed the event at
+    which it stood. No checksum is left to show that the copy had the same event there, so the store must not trust the position."""
+    return before.incarnation not in {store.incarnation, *store.ancestors} and any(e.position == before.end - 1 for e in store.removed)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -373,7 +380,7 @@ class Tail(Step):
         known = set(before.events if before else ())
         unread = {e for e in store.events if e not in known and e.stream in FOLLOWED}
         if result.status == 9 and (again := world.run(*command)).status != 0:
-            if before is None or store.continues(before):
+            if before is None or (store.continues(before) and not is_beyond_comparison(store, before)):
                 world.complain('a cursor file of the same history is refused', again)
             world.shell('rm -f cursor')
             world.cursor = None
