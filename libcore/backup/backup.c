@@ -127,8 +127,8 @@ static int check_history(struct backup *b) {
                                            .last_epoch_us = b->was.last_epoch_us};
     const enum es_history_verdict verdict = es_history_compare(b->db, &point, &end);
     enum es_backup_relation relation = verdict == ES_HISTORY_SAME ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
-    if (verdict ==
-        ES_HISTORY_UNKNOWN) /* only then is more than the manifest needed, so a damaged backup can be replaced */
+    /* Only then is more than the manifest needed, so a damaged backup can be replaced. */
+    if (verdict == ES_HISTORY_UNKNOWN || (verdict == ES_HISTORY_SAME && es_restore_may_have_dropped(b->db, &end)))
         rc = es_compare_with_backup_at(b->db, &(struct es_target){.where = b->place.path}, &relation, b->err);
     return rc < 0 || relation == ES_BACKUP_OF_STORE ? rc : refuse(b, relation);
 }

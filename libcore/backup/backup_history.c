@@ -102,6 +102,10 @@ static bool is_forgotten(const struct comparison *c) {
            es_backup_end_is_lost(c->db, (struct es_listed_end){b->end.index, b->end.checksum});
 }
 
+bool es_restore_may_have_dropped(const esdb *db, const struct es_frame_at *at) {
+    return db->settings.restored && fmt_frame_is_hole(&at->frame) && at->frame.incarnation != db->settings.incarnation;
+}
+
 int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {
     struct es_removal_check removals = {0};
     struct comparison c = {.db = db, .backup = b, .removals = &removals, .err = err};
@@ -119,13 +123,18 @@ int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_
         rc = es_frame_by_index(db, b->end.index, &at, err);
     if (rc == 0 && at.last_index < b->end.index)
         rc = es_fail_segment(err, ESDB_ECORRUPT, db, at.segment, 0, "frames are missing or unreadable");
-    if (rc == 0 && at.last_index > b->end.index)
+    const bool may_have_dropped = at.last_index == b->end.index && es_restore_may_have_dropped(db, &at);
+    if (rc == 0 && (at.last_index > b->end.index || may_have_dropped))
         rc = es_removal_check_init(&removals, db, b->settings.incarnation == db->settings.incarnation, err);
     if (rc == 0)
         rc = compare_from(&c, at, &is_same);
     *out = is_same ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;
     if (is_same && is_forgotten(&c))
         *out = ES_BACKUP_FORGOTTEN;
+    if (is_same && may_have_dropped) {
+        rc = check_removed_frames(&c, at.frame.index, at.last_index, &(struct fmt_frame){0});
+        *out = removals.is_refuted ? ES_BACKUP_OF_OTHER_HISTORY : ES_BACKUP_OF_STORE;
+    }
     es_removal_check_release(&removals);
     return rc;
 }
@@ -148,6 +157,8 @@ bool es_store_confirms_end(esdb *db, struct es_listed_end end) {
     if (end.index == 0)
         return true;
     if (es_horizon_all(db, &h, NULL) < 0 || end.index > h.index || es_frame_by_index(db, end.index, &at, NULL) < 0)
+        return false;
+    if (es_restore_may_have_dropped(db, &at))
         return false;
     if (at.last_index == end.index)
         return at.checksum == end.checksum;

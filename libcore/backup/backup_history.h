@@ -43,4 +43,8 @@ int es_check_backup_replaceable(esdb *db, const char *path, struct esdb_error *e
 /* Says why the backup at `where` must not be replaced. `kind` is "directory" or "file". Returns ESDB_ECONFLICT. */
 int es_refuse_backup(const char *where, enum es_backup_relation relation, const char *kind, struct esdb_error *err);
 
+/* A restore to a time inside a hole keeps the hole's checksum, but drops its later events. Returns whether the frame may be such a
+ * hole. A backup that ends with it may have those events, so its checksum does not suffice. */
+bool es_restore_may_have_dropped(const esdb *db, const struct es_frame_at *at);
+
 #endif

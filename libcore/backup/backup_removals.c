@@ -4,6 +4,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/retention/compact_system_streams.h"
+#include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
 
 int es_removal_check_init(struct es_removal_check *c, esdb *db, bool is_same_incarnation, struct esdb_error *err) {
@@ -45,11 +46,14 @@ static void note_if_archived(struct es_removal_check *c, const struct fmt_event 
 /* Compaction removes a user's event only if a tombstone covers it. */
 static bool covers_user_event(struct es_removal_check *c, const struct fmt_event *e) {
     struct es_stream_tombstones t;
-    note_event(&c->newest, e);
+    /* A placeholder has the time of its restore. Records and archives have that of the event for which it stands. */
+    const bool is_dated = e->data.len > 0 || !fmt_text_is(e->event_type, ES_PLACEHOLDER_TYPE);
+    if (is_dated)
+        note_event(&c->newest, e);
     es_tombstones_find(c->tombstones, e->stream_id, &t);
     if (t.closed || es_tombstones_erased(c->tombstones, e->stream_id, e->version))
         return true;
-    if (c->archived.ranges.len > 0)
+    if (is_dated && c->archived.ranges.len > 0)
         note_if_archived(c, e);
     return e->version < t.truncated_before;
 }
@@ -111,8 +115,10 @@ static void compare_with_archive(struct es_removal_check *c) {
  * once they have parted. */
 void es_removal_check_times(struct es_removal_check *c) {
     const struct es_dated_event *e = &c->newest;
-    if (!c->is_refuted && c->is_same_incarnation && e->stream[0])
-        (void)es_removed_had_other_time(c->db, fmt_text(e->stream), e->version, e->epoch_us, e->epoch_us,
+    /* A restore lowers the last times of records, so only the first ones can speak against a backup from before it. */
+    const uint64_t earliest_us = c->is_same_incarnation ? e->epoch_us : 0;
+    if (!c->is_refuted && e->stream[0])
+        (void)es_removed_had_other_time(c->db, fmt_text(e->stream), e->version, earliest_us, e->epoch_us,
                                         &c->is_refuted, NULL);
     compare_with_archive(c);
 }

@@ -323,6 +323,40 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_equal "$stderr" ''
 }
 
+@test "a backup that ends with the placeholder of a restore is continued after that was compacted" {
+    add a 1 2
+    mark
+    add a 3 4 5
+    remove --archive --keep 1 a
+    restore 0 --to "$point" s
+    esdb-backup -q backup
+    for _ in {1..12}; do
+        events 2 a | esdb-append -q
+        remove --archive --keep 1 a
+    done
+    add filler 4 5 6
+    esdb-scavenge -q --erase filler-4 # this compacts the segment
+    assert_silent esdb-backup -q backup
+}
+
+@test "a backup keeps the events that a restore to a time has dropped from a hole" {
+    events 3 a | esdb-append -q --batch 1
+    time=$(esdb-read a --first --jq .epoch_us)
+    esdb-backup -q backup
+    esdb-backup -q --tar backup.tar
+    mark
+    add a 4 5 6
+    remove --archive --keep 1 a
+    restore 0 --to "$time" s
+    assert_equal "$(esdb-read a --with-archive --count)" 1
+    run -3 esdb-backup -q backup
+    run -3 esdb-backup -q --tar backup.tar
+    add a 7 8 9
+    remove --archive --keep 1 a
+    run -3 esdb-backup -q backup
+    assert_equal "$(esdb-read -S backup a --count)" 3
+}
+
 @test "the placeholder of an earlier restore is not named as a loss" {
     add a 1 2
     add filler 1 2 3
