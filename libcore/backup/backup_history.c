@@ -103,7 +103,8 @@ static bool is_forgotten(const struct comparison *c) {
 }
 
 bool es_restore_may_have_dropped(const esdb *db, const struct es_frame_at *at) {
-    return db->settings.restored && fmt_frame_is_hole(&at->frame) && at->frame.incarnation != db->settings.incarnation;
+    return db->settings.restored && fmt_frame_is_hole(&at->frame) && !fmt_frame_has_events(&at->frame) &&
+           at->frame.incarnation != db->settings.incarnation;
 }
 
 int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_relation *out, struct esdb_error *err) {
@@ -123,9 +124,11 @@ int es_compare_with_backup(esdb *db, struct es_backup_reader *b, enum es_backup_
         rc = es_frame_by_index(db, b->end.index, &at, err);
     if (rc == 0 && at.last_index < b->end.index)
         rc = es_fail_segment(err, ESDB_ECORRUPT, db, at.segment, 0, "frames are missing or unreadable");
-    const bool may_have_dropped = at.last_index == b->end.index && es_restore_may_have_dropped(db, &at);
+    const bool is_same_incarnation = b->settings.incarnation == db->settings.incarnation;
+    const bool may_have_dropped =
+        !is_same_incarnation && at.last_index == b->end.index && es_restore_may_have_dropped(db, &at);
     if (rc == 0 && (at.last_index > b->end.index || may_have_dropped))
-        rc = es_removal_check_init(&removals, db, b->settings.incarnation == db->settings.incarnation, err);
+        rc = es_removal_check_init(&removals, db, is_same_incarnation, err);
     if (rc == 0)
         rc = compare_from(&c, at, &is_same);
     *out = is_same ? ES_BACKUP_OF_STORE : ES_BACKUP_OF_OTHER_HISTORY;

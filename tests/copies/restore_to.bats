@@ -357,6 +357,14 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_equal "$(esdb-read -S backup a --count)" 3
 }
 
+@test "a restored store continues an older backup after a part of its last frame was erased" {
+    events 2 a | esdb-append -q --batch 2
+    esdb-backup -q backup
+    restore 0 backup
+    esdb-scavenge -q --erase "$(esdb-read a --first -R --jq .event_id)"
+    assert_silent esdb-backup -q backup
+}
+
 @test "the placeholder of an earlier restore is not named as a loss" {
     add a 1 2
     add filler 1 2 3
