@@ -45,7 +45,7 @@ struct es_consumer {
     uint64_t until;                       /* once: later events are left to the next run; 0: not known yet */
     uint64_t saved;                       /* the checkpoint, as known to this process */
     uint64_t unsaved;                     /* events settled since then, except those of subscriptions themselves */
-    uint64_t written;                     /* with a queue: everything before this position was written out */
+    uint64_t written;                     /* of printed events: everything before this position was written out */
     uint64_t recorded_ms;                 /* when the last checkpoint was written */
     uint64_t since_ms;                    /* when the first unsaved event was settled; valid if unsaved > 0 */
     uint64_t taken;                       /* events for delivery, each counted once however many attempts it needs */

@@ -17,6 +17,15 @@ static int save_when_due(struct es_consumer *c, int *timeout_ms) {
     return es_consumer_save_when_due(c, es_consumer_position(c), timeout_ms);
 }
 
+/* The caller has printed all events before the position. */
+static int write_until(struct es_consumer *c, uint64_t position) {
+    int rc = es_consumer_write_out(c);
+
+    if (rc == 0)
+        c->written = position;
+    return rc;
+}
+
 /* Waits until the reader accepts output, and scans new events meanwhile. */
 static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
     int rc = 0, timeout_ms = ES_CONSUMER_BUSY_MS;
@@ -30,8 +39,8 @@ static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
         if ((rc = es_queue_look(c)) == 0)
             rc = es_consumer_record_dropped(c);
     }
-    if (rc == 0 && !es_consumer_stopped(c) && (rc = es_consumer_write_out(c)) == 0)
-        c->written = es_consumer_position(c);
+    if (rc == 0 && !es_consumer_stopped(c))
+        rc = write_until(c, es_consumer_position(c));
     return rc;
 }
 
@@ -79,7 +88,7 @@ static int idle(struct printing *s) {
     struct es_consumer *c = s->c;
     int rc, timeout_ms = ES_CONSUMER_SLICE_MS;
 
-    if ((rc = es_consumer_write_out(c)) != 0 || (rc = print_retries(s)) != 0 || es_consumer_stopped(c))
+    if ((rc = write_until(c, es_consumer_position(c))) != 0 || (rc = print_retries(s)) != 0 || es_consumer_stopped(c))
         return rc;
     rc = es_consumer_finished(c);
     s->is_finished = rc > 0;
@@ -105,6 +114,8 @@ int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {
     int rc = 0;
 
     while (rc >= 0 && !s.is_finished && !es_consumer_stopped(c)) {
+        const uint64_t printed = es_consumer_position(c); /* a read that fails may have passed an event */
+
         rc = es_consumer_next(c, &e);
         if (rc == 0 && es_consumer_pass_answered(c, &e))
             rc = ESDB_PAUSED;
@@ -114,6 +125,8 @@ int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {
             rc = idle(&s);
         else if (rc > 0)
             rc = save_when_due(c, &(int){0});
+        else if (rc == ESDB_EUNAVAILABLE)
+            write_until(c, printed);
     }
     return rc < 0 ? rc : 0;
 }

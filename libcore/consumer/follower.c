@@ -103,6 +103,8 @@ void es_follower_retry_saving(struct es_follower *f) {
 
     if (c->has_failed_to_save)
         es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), NULL);
+    else if (f->prints && f->failure == ESDB_EUNAVAILABLE)
+        es_consumer_result(c, es_consumer_save_written(c), NULL);
 }
 
 int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason) {

@@ -56,8 +56,9 @@ struct es_follower_state es_follower_state(const struct es_follower *f);
  * read, and does not count. Returns 0, or a failure of its own. */
 int es_follower_save_last(struct es_follower *f, struct esdb_error *err);
 
-/* Tries again if the last attempt to save has failed. That is safe even without a lease, because the checkpoint is rejected if
- * another process has taken over. If it fails again, the unsaved events are delivered once more. */
+/* Tries again if the last attempt to save has failed, and saves what was written out if printing has ended with ESDB_EUNAVAILABLE.
+ * That is safe even without a lease, because the checkpoint is rejected if another process has taken over. If it fails, the
+ * unsaved events are delivered once more. */
 void es_follower_retry_saving(struct es_follower *f);
 
 /* For the write_out() hook: parks an event that was given to the program, which then could not print it. Like an event on which
