@@ -99,6 +99,10 @@ struct es_replaced {
     uint64_t quiet_until_ms;    /* the next check comes after this time */
     uint64_t log_us, tables_us; /* the times of the two folders at the last check */
     bool is_complete;           /* there is nothing to release until one of these times changes */
+
+    struct es_segment *abandoned; /* a list, owned: see es_segment_set_aside() */
+    uint64_t generation;          /* of the head page when the handle last had no such segment to set aside */
+    uint64_t seen_index;          /* the furthest horizon that the handle has had on a node */
 };
 
 /* The parked events of the subscription that was last asked for, so that its records are read only once: subscription/parked.c. */

@@ -531,9 +531,6 @@ int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err) {
     bool is_sealed = s->has_index && !s->partial; /* then it lacks frames by damage, and may be borrowed */
     if (st.st_nlink == 0 && s->fd >= 0 && !is_sealed && has_no_frame(s))
         return exchange_empty(db, s, err);
-    if (st.st_nlink == 0 && st.st_mode & ES_MODE_ABANDONED)
-        return es_fail_segment(err, ESDB_EUNAVAILABLE, db, s->name, 0,
-                               "was replaced with another node's compacted copy while it was being read; try again");
     s->size = (uint64_t)st.st_size < s->map_len ? (uint64_t)st.st_size : s->map_len;
     return db->copies_up && s->map ? map_copy(db, s, err) : 0;
 }
@@ -565,6 +562,35 @@ void es_segments_close(esdb *db) {
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         while (db->segments[i])
             close_first(db, &db->segments[i]);
+    while (db->replaced.abandoned)
+        close_first(db, &db->replaced.abandoned);
+}
+
+struct es_segment *es_segment_find_abandoned(const esdb *db) {
+    struct stat st;
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (struct es_segment *s = db->segments[i]; s; s = s->next)
+            if (s->fd >= 0 && es_fstat(s->fd, &st) == 0 && st.st_nlink == 0 && st.st_mode & ES_MODE_ABANDONED)
+                return s;
+    return NULL;
+}
+
+void es_segment_set_aside(esdb *db, struct es_segment *s) {
+    assert(*find_open(db, s->name) == s);
+    *find_open(db, s->name) = s->next;
+    s->is_abandoned = true;
+    s->next = db->replaced.abandoned;
+    db->replaced.abandoned = s;
+    db->replaced.is_complete = false;
+}
+
+bool es_segments_close_abandoned(esdb *db, bool (*is_borrowed)(const esdb *db, const struct es_segment *s)) {
+    for (struct es_segment **at = &db->replaced.abandoned; *at;)
+        if (is_borrowed(db, *at))
+            at = &(*at)->next;
+        else
+            close_first(db, at);
+    return !db->replaced.abandoned;
 }
 
 void es_segments_tidy(esdb *db, bool (*is_needed)(esdb *db, const struct es_segment *s)) {

@@ -18,6 +18,7 @@ struct es_segment {
     ino_t inode;
     bool may_change;    /* the file was not sealed when it was opened, so it may grow, and be truncated to its frames */
     bool is_slice;      /* the file is in memory only: seams.h */
+    bool is_abandoned;  /* its name now opens another file: see es_segment_set_aside */
     unsigned char *map; /* of map_len bytes, possibly beyond the end of the file: access only what is known to exist.
                          * NULL: not mapped (es_segment_open). If compressed: see es_segment_need */
     size_t map_len;
@@ -126,8 +127,16 @@ void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position
 /* A node gives its active segment this mode before it replaces the file with a peer's (replica/segment_install.c). */
 #define ES_MODE_ABANDONED S_ISVTX
 
-/* Updates the size of the file (the active segment grows). ESDB_EUNAVAILABLE: it was abandoned, and will never get its other
- * frames; the new file has them. */
+/* Returns an open segment that was abandoned, or NULL. Such a file never gets its other frames; the new file has them. */
+struct es_segment *es_segment_find_abandoned(const esdb *db);
+
+/* Makes es_segment_open open the new file from now on. Borrowers can still read the abandoned one. */
+void es_segment_set_aside(esdb *db, struct es_segment *s);
+
+/* Closes the segments that were set aside and are not borrowed. Returns whether none is left. */
+bool es_segments_close_abandoned(esdb *db, bool (*is_borrowed)(const esdb *db, const struct es_segment *s));
+
+/* Updates the size of the file (the active segment grows). */
 int es_segment_grow(esdb *db, struct es_segment *s, struct esdb_error *err);
 
 /* Opens the file of a segment, or its slice (seams.h), as *out; *st is its status. */

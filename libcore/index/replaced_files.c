@@ -81,7 +81,7 @@ void es_release_unborrowed(esdb *db) {
 
 /* Returns false if a borrower still needs one of the outdated segments. */
 static bool release_segments(esdb *db, uint64_t current) {
-    bool is_complete = true;
+    bool is_complete = es_segments_close_abandoned(db, is_borrowed);
     unsigned checked = 0;
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (struct es_segment *s = db->segments[i], *next; s; s = next) {

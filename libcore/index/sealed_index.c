@@ -187,7 +187,7 @@ int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, stru
 
 void es_segment_leave(esdb *db, const struct es_segment *s, bool opened) {
     bool is_cheap = db->segment_files < KEPT_OPEN && (!s->map || s->size <= KEPT_MAPPED);
-    if (!opened || is_cheap || db->borrowers > 1 || s->next_wrong ||
+    if (!opened || is_cheap || db->borrowers > 1 || s->is_abandoned || s->next_wrong ||
         (s->has_index && fmt_table_find(&s->index.table, FMT_SECTION_DAMAGE)))
         return;
     es_directory_rest(db->directory);

@@ -196,7 +196,7 @@ int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error 
     return rc == 0 && v->lost_segment ? es_fail_unconnected(db, v->lost_segment, v->index, err) : rc;
 }
 
-int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
+static int find_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     if (db->copies_up || !es_head_valid(db))
         es_head_look_again(db);
     int rc = es_head_valid(db) ? 0 : es_check_read(db, err);
@@ -223,10 +223,37 @@ int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     return 0;
 }
 
+/* A node may replace a segment that the handle has open with a peer's (replica/segment_install.c). The head page is invalid
+ * meanwhile. Then it has another generation, and hides the whole segment for a while. The handle keeps to the abandoned file until
+ * the new one shows more, so that no event that it has seen disappears. */
+static int follow_replacement(esdb *db, struct es_horizon *v, struct esdb_error *err) {
+    if (!db->settings.replicated)
+        return 0;
+    struct es_replaced *r = &db->replaced;
+    const uint64_t generation = es_head_valid(db) ? es_head_generation(db) : 0;
+    struct es_segment *old = generation != 0 && generation == r->generation ? NULL : es_segment_find_abandoned(db);
+    if (!old) {
+        r->generation = generation;
+    } else if (v->index <= r->seen_index) {
+        return walk_to(db, r->seen_index, v, err);
+    } else if (generation != 0 || v->segment != old->name) { /* otherwise a walk has found *v in the old file */
+        es_segment_set_aside(db, old);
+        return es_horizon(db, v, err);
+    }
+    if (r->seen_index < v->index)
+        r->seen_index = v->index;
+    return 0;
+}
+
+int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
+    int rc = find_horizon(db, out, err);
+    return rc == 0 ? follow_replacement(db, out, err) : rc;
+}
+
 /* Even an old head page is right about what it calls synced, so this usually needs no system call. */
 int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out, struct esdb_error *err) {
     if (!db->copies_up && es_head_valid(db) && visible_by_head(db, out, NULL) == 0 && out->end_position >= end_position)
-        return 0;
+        return follow_replacement(db, out, err);
     return es_horizon(db, out, err);
 }
 

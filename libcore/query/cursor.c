@@ -311,6 +311,9 @@ static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
 }
 
 static bool needs_outdated_segment(const struct esdb_cursor *c, const struct es_horizon *v) {
+    for (const struct es_segment *s = c->db->replaced.abandoned; s; s = s->next)
+        if (s->name < v->segment && needs_segment(c, s))
+            return true;
     for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
         for (const struct es_segment *s = c->db->segments[i]; s; s = s->next)
             if (s->name < v->segment && needs_segment(c, s) && es_segment_is_outdated(c->db, s))

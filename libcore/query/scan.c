@@ -73,6 +73,19 @@ void es_scan_release(struct es_scan *s) {
     *s = (struct es_scan){0};
 }
 
+/* The horizon may have been found in a file that the node has abandoned since. Its frame has another offset in the compacted one. */
+static int locate_horizon(struct es_scan *s, struct es_segment *seg, struct esdb_error *err) {
+    int rc = es_segment_map(s->db, seg, err);
+    if (rc < 0)
+        return rc;
+    const struct fmt_mark m = es_mark_after(seg, s->visible.index);
+    s->visible.index = m.index;
+    s->visible.end_offset = m.end_offset;
+    s->visible.end_position = m.end_position;
+    s->visible.checksum = m.checksum;
+    return 0;
+}
+
 static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
     struct es_segment *seg;
     bool was_open = es_segment_is_open(s->db, name);
@@ -82,6 +95,8 @@ static int enter(struct es_scan *s, uint64_t name, struct esdb_error *err) {
         rc = es_segment_map(s->db, seg, err);
     if (rc == 0)
         rc = es_segment_grow(s->db, seg, err);
+    if (rc == 0 && s->db->replaced.abandoned && name == s->visible.segment && seg->header.rewritten_us != 0)
+        rc = locate_horizon(s, seg, err);
     if (rc == 0)
         rc = open_bytes(s, seg, err);
     if (rc < 0)
@@ -147,12 +162,12 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
             es_scan_release(s);
             return es_scan_init(s, db, position, &now, err);
         }
-        s->walk.index = visible->index + 1;
+        s->walk.index = s->visible.index + 1;
         if (rc == 0) {
-            s->walk.offset = (size_t)visible->end_offset;
-            s->walk.position = visible->end_position;
-            s->walk.prev_checksum = visible->checksum;
-            if (visible->end_offset > s->seg->size) /* earlier events were durable */
+            s->walk.offset = (size_t)s->visible.end_offset;
+            s->walk.position = s->visible.end_position;
+            s->walk.prev_checksum = s->visible.checksum;
+            if (s->visible.end_offset > s->seg->size) /* earlier events were durable */
                 rc = damage(s, s->seg->size, "the segment ends too early", err);
         }
         return rc;
@@ -300,6 +315,14 @@ bool es_scan_is_behind(const struct es_scan *s, const struct es_horizon *v) {
            (v->index == s->visible.index && v->segment == v->index + 1 && v->segment > s->visible.segment);
 }
 
+/* Continues at the same position in the file that has replaced the scan's abandoned one. */
+static int enter_replacement(struct es_scan *s, struct esdb_error *err) {
+    if (s->position < s->walk.position)
+        s->position = s->walk.position;
+    s->joins = false;
+    return enter(s, s->seg->name, err);
+}
+
 /* Everything visible was read: checks whether there is more by now. */
 static int look_again(struct es_scan *s, struct esdb_error *err) {
     struct es_horizon v;
@@ -309,6 +332,8 @@ static int look_again(struct es_scan *s, struct esdb_error *err) {
     if (!es_scan_is_behind(s, &v))
         return ESDB_END;
     s->visible = v;
+    if (s->seg->is_abandoned)
+        return enter_replacement(s, err);
     rc = es_segment_grow(s->db, s->seg, err);
     if (s->db->settings.replicated &&
         s->seg->header.rewritten_us != 0) /* a fetched segment has replaced an empty one */

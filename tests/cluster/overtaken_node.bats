@@ -8,6 +8,7 @@ load ../lib/merging
 
 teardown() {
     [ -z "${tail:-}" ] || kill "$tail" 2>/dev/null || true
+    kill "${followers[@]}" 2>/dev/null || true
     cluster_stop
     ! mountpoint -q "$PWD/c" || umount -l c
 }
@@ -74,7 +75,7 @@ has_recovered() {
     grep -qx 'features_required: 0x0' c/store.yaml
 }
 
-@test "a node takes a segment that it has begun out of a merged one, and its readers are told to start again" {
+@test "a node takes a segment that it has begun out of a merged one, and its readers continue" {
     two_nodes
     fill old 1000
     fill kept 5
@@ -93,14 +94,54 @@ has_recovered() {
     esdb-cluster add c --timeout 30s
     has_recovered
     grep -q 'fetching all of it' c.log
-    wait_for 30 grep -q 'compacted copy while it was being read; try again' said
-    code=0
-    wait "$tail" || code=$?
-    assert_equal "$code" 6
-    esdb-tail -S c kept --cursor-file cursor >>tailed 3>&- &
-    tail=$!
     wait_for 30 eval '[ "$(wc -l <tailed)" -ge 10 ]'
     assert_equal "$(jq .version tailed)" "$(seq 0 9)"
+}
+
+# follow OUTPUT ARGUMENT...
+follow() {
+    esdb-tail "${@:2}" >"$1.events" 2>>said 3>&- &
+    followers+=($!)
+}
+
+have_delivered() {
+    local output
+    for output in *.events; do
+        [ "$(jq .version "$output")" = "$(seq 0 $(($1 - 1)))" ] || return 1
+    done
+}
+
+have_released_segments() {
+    local pid
+    for pid in "${followers[@]}"; do
+        ls -l "/proc/$pid/fd" >descriptors || return 1
+        ! grep -q '\.log (deleted)' descriptors || return 1
+    done
+}
+
+@test "followers deliver each event once although their node replaces the segment that they read, and release the old file" {
+    two_nodes
+    fill old 100
+    fill kept 5
+    wait_for 30 caught_up
+    follow plain -S c kept
+    follow named -S c kept --name prints
+    follow handled -S c kept --name handles --exec -- cat
+    esdb-link -S c create copies kept --jq .
+    esdb-link -S c run 2>>said 3>&- &
+    followers+=($!)
+    follow copied -S c '$link:copies'
+    wait_for 30 have_delivered 5
+    stop_c
+    fill kept 5
+    fill old 1000
+    scavenge_a
+    start_node c
+    has_recovered
+    grep -q 'fetching all of it' c.log
+    fill kept 5
+    wait_for 30 have_delivered 15 || fail "$(cat said)"
+    wait_for 30 have_released_segments
 }
 
 @test "a node that is killed just before or after it replaces a segment goes on" {
