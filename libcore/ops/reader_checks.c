@@ -13,6 +13,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/store/range_check.h"
@@ -74,6 +75,7 @@ int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_
     if (!w->name || es_monotonic_ms() < w->next_ms)
         return 0;
     w->next_ms = es_monotonic_ms() + WATCH_MS;
+    es_release_replaced(store); /* the handle may be used for nothing else */
 
     int rc = esdb_link_open(store, fmt_text(w->name), &now, &why);
     bool is_same = rc == 0 && es_link_created_us(now) == w->created_us;

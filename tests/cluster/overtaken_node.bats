@@ -130,7 +130,7 @@ have_released_segments() {
     esdb-link -S c create copies kept --jq .
     esdb-link -S c run 2>>said 3>&- &
     followers+=($!)
-    follow copied -S c '$link:copies'
+    follow copied -S c --link copies
     wait_for 30 have_delivered 5
     stop_c
     fill kept 5
