@@ -40,6 +40,8 @@ static size_t size_max(void *context, unsigned type) {
 /* A node without a store joins the first trusted peer that has one. */
 static const char *take_introduction(struct rd_daemon *d, const struct rd_message *in) {
     const char *why = rd_members_introduced(&d->members, in);
+    if (!why) /* answers travel on the peer's connection, and those for its previous one are lost */
+        rd_requests_down(&d->requests, in->peer);
     if (!why && !d->host.log && rd_is_trusted(&d->members, in->peer) && d->members.peers[in->peer].incarnation != 0)
         rd_daemon_join(d, d->members.peers[in->peer].incarnation, &d->members.peers[in->peer].model);
     return why;

@@ -167,8 +167,15 @@ static void tell_role(struct rep_driver *d) {
     a->ready = ready;
 }
 
+/* Terms never decrease along a log, so a committed frame of a later term rules out a submission beyond it. A quiet cluster
+ * might never reach the index of that submission. */
+static bool is_decided(const struct rep_driver *d, const struct rep_pending *p) {
+    struct rep_frame f;
+    return p->index <= d->committed || (p->term < rep_term(d) && rep_look(d, d->committed, &f) && f.term > p->term);
+}
+
 static void answer_decided(struct rep_driver *d) {
-    while (d->pending_count && d->pending[d->pending_first].index <= d->committed) {
+    while (d->pending_count && is_decided(d, &d->pending[d->pending_first])) {
         const struct rep_pending *p = &d->pending[d->pending_first];
         struct rep_frame f;
         bool found = rep_look(d, p->index, &f);

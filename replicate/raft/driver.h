@@ -120,7 +120,7 @@ struct rep_entry {
 
 enum rep_answer {
     REP_WRITTEN = 0, /* committed at that index */
-    REP_LOST = 1,    /* another entry was committed at that index; this one was not written and never will be */
+    REP_LOST = 1,    /* a committed entry rules this one out: it was not written and never will be */
 };
 
 struct rep_action {

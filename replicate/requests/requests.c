@@ -194,7 +194,7 @@ static void settle(struct request *q, enum rep_answer result) {
         int rc = rd_log_receipt(q->all->host->log, q->batch, q->index, q->behind, &receipt, &err);
         rd_request_answer(q, rc < 0 ? ESDB_EUNKNOWN : 0, &receipt, &err);
     } else if (q->local)
-        rd_request_enter(q, QUEUED); /* another entry was committed there: this one was not written and never will be */
+        rd_request_enter(q, QUEUED); /* it was not written and never will be */
     else
         rd_request_refuse(q, RD_ENOTLEADER, "not the leader");
 }

@@ -49,7 +49,7 @@ const char *rd_clock_take(struct rd_members *m, const struct rd_message *in);   
 void rd_requests_answered(struct rd_requests *r, void *token, enum rep_answer answer);
 void rd_requests_committed(struct rd_requests *r);
 void rd_requests_role(struct rd_requests *r);              /* role or leader changed */
-void rd_requests_down(struct rd_requests *r, size_t peer); /* the connection to it was lost */
+void rd_requests_down(struct rd_requests *r, size_t peer); /* a connection to it or from it was lost */
 void rd_requests_tick(struct rd_requests *r);              /* checks timeouts; a leader also sends its clock */
 void rd_requests_pump(struct rd_requests *r);              /* in every iteration of the event loop */
 
