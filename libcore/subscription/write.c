@@ -115,6 +115,20 @@ static int try_divided(esdb_subscription *s, const struct es_sub_change *c, stru
     return es_sub_write_state(s, &next, c->record, c, err);
 }
 
+/* If the answer to a claim is lost, the node repeats the append. That conflicts with the claim itself once a scavenge has restated
+ * it under another event id. Notes such a claim as this handle's. Returns ES_SUB_OVERTAKEN, or an error. */
+static int recognize_claim(esdb_subscription *s, const struct es_sub_state *claim, struct esdb_error *err) {
+    struct es_sub_state now;
+    int rc = es_sub_catch_up(s, err);
+    if (rc == 0)
+        rc = es_sub_load_state(s, s->part, &now, err);
+    if (rc == 0 && now.epoch == claim->epoch && now.pid == claim->pid && now.since_us == claim->since_us) {
+        s->state.epoch = claim->epoch;
+        s->claimed = true;
+    }
+    return rc < 0 ? rc : ES_SUB_OVERTAKEN;
+}
+
 static int try_change(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err) {
     struct es_sub_state next = es_sub_follow_up(s, c->kind);
     bool claims = s->held && !s->claimed;
@@ -129,6 +143,8 @@ static int try_change(esdb_subscription *s, const struct es_sub_change *c, struc
     if (c->more)
         es_sub_add_counts(&next.counts, c->more);
     rc = es_sub_write_state(s, &next, c->record ? c->record : es_sub_wanted_again(s), c, err);
+    if (rc == ES_SUB_OVERTAKEN && claims && s->node)
+        rc = recognize_claim(s, &next, err);
     s->leased = s->leases && rc >= 0;
     if (rc != 0)
         return rc;

@@ -85,3 +85,34 @@ has_more_uncommitted() {
     kill -CONT "${node_pid[a]}"
     finish_append a
 }
+
+# claims: prints the positions of the claims of the subscription that node a has.
+claims() {
+    esdb-read -S a '$sub:reader' --type '$sub-claimed' --jq .position
+}
+
+@test "a subscription recognizes its claim although the answer was lost and a scavenge has replaced the record" {
+    local port claim
+    election_timeout=30s cluster_configure a b c
+    free_port port
+    sed -i "/name: b,/s/:${node_port[b]}/:$port/" a.yaml
+    start_relay "$port" b
+    start_nodes
+    for id in e1 e2 e3; do esdb-append -S b -q --timeout 60s -t T --no-data --event-id $id stream; done
+    esdb-sub create -S b reader stream
+    wait_for 30 caught_up
+    kill -STOP "$relay"
+    esdb-tail -S b --name reader --limit 1 >delivered 3>&- 4>&- &
+    append=$!
+    claim=$(wait_for 30 eval 'claims | grep .')
+    for id in e1 e2; do esdb-scavenge -q -S a --erase $id; done
+    esdb-scavenge -q -S a
+    run -0 claims
+    refute_line "$claim"
+    kill -KILL "$relay"
+    wait "$relay" || true
+    start_relay "$port" b
+    wait "$append"
+    append=''
+    assert_file_contains delivered e3
+}
