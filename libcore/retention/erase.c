@@ -53,6 +53,7 @@ struct erasure {
     struct esdb_text *ids;
     char (*made)[ES_MADE_ID_ROOM];
     uint64_t *logged;   /* events erased in the log */
+    uint64_t *shown;    /* events that the log showed before the erasure went on record */
     uint64_t *archived; /* in all archives */
     uint64_t *here;     /* in those of one location */
 };
@@ -75,7 +76,8 @@ int es_id_as_stored(struct esdb_text id, struct esdb_text source, char room[ES_M
 static int prepare(struct erasure *x, const struct esdb_text *ids, struct esdb_error *err) {
     x->ids = calloc(x->count + 1, sizeof *x->ids);
     x->made = calloc(x->count + 1, sizeof *x->made);
-    if (!x->ids || !x->made)
+    x->shown = calloc(x->count + 1, sizeof *x->shown);
+    if (!x->ids || !x->made || !x->shown)
         return es_fail(err, -ENOMEM, "%s", x->db->path);
     int rc = make_counts(x, err);
     for (size_t i = 0; rc == 0 && i < x->count; i++)
@@ -86,10 +88,37 @@ static int prepare(struct erasure *x, const struct esdb_text *ids, struct esdb_e
 static void release(struct erasure *x) {
     free(x->ids);
     free(x->made);
+    free(x->shown);
     free(x->archived);
     free(x->here);
     es_archive_pass_release(&x->pass);
     es_doubts_release(&x->doubts);
+}
+
+static int count_if_named(void *context, const struct esdb_event *e) {
+    struct erasure *x = context;
+    if (x->source.at && !esdb_event_names(e, FMT_TEXT("source"), x->source))
+        return 0;
+    for (size_t i = 0; i < x->count; i++)
+        if (fmt_text_equal(e->event_id, x->ids[i])) {
+            x->shown[i]++;
+            break;
+        }
+    return 0;
+}
+
+/* In a store with archives, an erasure goes on record first. A scavenge may then erase its events before it finds them itself.
+ * Failures are left to its own search to report. */
+static void count_shown(struct erasure *x) {
+    struct esdb_query q;
+    bool has_archives = false;
+    if (es_archives_exist(x->db, &has_archives, NULL) < 0 || !has_archives)
+        return;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    q.ids = x->ids;
+    q.id_count = x->count;
+    (void)es_each_event(x->db, &q, count_if_named, x, NULL);
 }
 
 static int erase_logged(struct erasure *x, bool only_archived, struct esdb_error *err) {
@@ -243,6 +272,7 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     struct esdb_error left = {0};
     uint64_t related = 0;
     bool changed = false;
+    count_shown(x);
     int rc = esdb_end_position(x->db, &x->pass.end, err);
     if (rc == 0)
         rc = note_intended(x, err);
@@ -270,6 +300,8 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     for (size_t i = 0; i < x->count; i++)
         if (x->logged[i] < x->archived[i]) /* until compaction, the log has archived events too */
             x->logged[i] = x->archived[i];
+        else if (x->logged[i] == 0)
+            x->logged[i] = x->shown[i];
     return check_finished(x, &left, err);
 }
 

@@ -2,6 +2,7 @@
 # An erasure has several steps. If the store becomes unavailable between them, the status must not say that nothing has changed.
 load ../lib/load
 load ../lib/cluster
+load ../lib/paused
 
 election_timeout=5s # so that the leader stays
 
@@ -12,6 +13,7 @@ setup() {
 }
 
 teardown() {
+    kill_paused
     cluster_stop
 }
 
@@ -86,4 +88,21 @@ hang_follower() {
     run -6 esdb-scavenge -q -S c --erase-selected s --type B
     printf '\0' 1<>switches
     wait_for 60 esdb-scavenge -q -S c --erase e2
+}
+
+@test "a slow erasure that a scavenge has finished meanwhile does not deny the event" {
+    esdb-scavenge -q --keep 2 --no-require-snapshot --archive=cold a
+    erase_in_copy 9999 --erase e2 || true
+    cp -a store slow
+    esdb-append -q -S slow -t A --no-data b
+    # The first append puts the erasure on record.
+    step=$(grep -n -m 1 'SETLK.*F_UNLCK.*l_start=0,' 9999.calls | cut -d : -f 1)
+    pause_after fcntl "$step" -P "$(realpath slow/lock)" esdb-scavenge -q -S slow --erase e2 2>said
+    assert_equal "$(esdb-read -S slow --consistent --id e2 --count)" 1
+    run esdb-scavenge -q -S slow
+    assert_equal "$(esdb-read -S slow --id e2 --count)" 0
+    status=0
+    finish_paused || status=$?
+    assert_equal "$status" 9 # it was not given the directory of archives
+    run -1 grep 'no such event' said
 }
