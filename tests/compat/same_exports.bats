@@ -84,6 +84,7 @@ same() {
     jq -nc '{event_type: "T", data: ([range(10001) | {key: "k\(.)", value: .}] | from_entries)}' | esdb-append -q wide
     same 8 --all --fields 'data[]' --output csv
     local segments=(store/log/*.log)
+    chmod u+w "${segments[0]}"
     printf damage | dd of="${segments[0]}" bs=1 seek=$((1500000 + RANDOM)) conv=notrunc status=none
     same 5 s t --fields 'data[]' --output csv
     same 5 --all --fields "$NAMED" --output csv
