@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/append/roll.h"
+#include "libcore/base/warning.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/lock.h"
@@ -55,7 +56,8 @@ uint64_t es_make_room(esdb *db, uint64_t budget, bool (*has_room)(void *context)
         free(names);
     }
     es_unlock_compaction(db);
-    if (deleted > 0)
+    const bool is_daemon = db->settings.replicated && db->holds_append;
+    if (deleted > 0 && (is_daemon || es_is_watched())) /* a cron job that succeeds stays silent */
         es_notice("%s: deleted %zu index%s (%llu bytes) to make room on the full disk; indexes are rebuilt later",
                   db->path, deleted, deleted == 1 ? "" : "es", (unsigned long long)freed);
     return freed;

@@ -12,7 +12,7 @@ uint64_t es_indexes_size(esdb *db);
 bool es_index_delete(esdb *db, uint64_t segment);
 
 /* Deletes indexes, oldest first, until has_room() returns true or their size has reached `budget` bytes. has_room may be NULL.
- * Returns that size, and reports it in a notice. Deletes nothing if it cannot get the compaction lock. */
+ * Returns that size, and reports it in the daemon's log or at a terminal. Deletes nothing if it cannot get the compaction lock. */
 #define ES_ALL_INDEXES UINT64_MAX
 uint64_t es_make_room(esdb *db, uint64_t budget, bool (*has_room)(void *context), void *context);
 
