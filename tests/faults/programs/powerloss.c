@@ -384,6 +384,8 @@ static int check_state(bool rebooted, bool born) {
     return bad;
 }
 
+/* Moves the state, because a copy would be another state: its head page would show that the store was copied, and esdb
+ * takes a gap in the log of a copy for damage, not for the result of a power cut. */
 static void keep_state(void) {
     char to[CHECK_PATH], acks[CHECK_PATH], text[32];
     uint64_t n = ++shared->kept;
@@ -396,7 +398,8 @@ static void keep_state(void) {
     join(acks, to, "acks");
     spill(acks, text, (size_t)len, true);
     snprintf(to, sizeof to, "%.4000s/%" PRIu64 "/root", keep_dir, n);
-    copy_tree(root, to);
+    if (rename(root, to) < 0)
+        die(to);
 }
 
 static void try_state(const bool *kept, size_t cut, const char *how) {
@@ -409,8 +412,10 @@ static void try_state(const bool *kept, size_t cut, const char *how) {
     size_t lost = 0;
     for (size_t i = 0; i < pending_count; i++)
         lost += !kept[i] && pending[i].kind == DATA;
-    if (keep && born && (lost && head == NOW ? random() % 31 == 0 : random() % 311 == 0))
+    if (keep && born && (lost && head == NOW ? random() % 31 == 0 : random() % 311 == 0)) {
         keep_state();
+        rebooted = put_state(kept, head);
+    }
     snprintf(shared->at, sizeof shared->at, "cut %zu, %s, head %d", cut, how, (int)head);
     if (check_state(rebooted, born) == 0)
         return;
