@@ -9,11 +9,10 @@
 #include "libcore/archive/archive_set.h"
 #include "libcore/archive/archive_wait.h"
 #include "libcore/base/each.h"
+#include "libcore/base/long_wait.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
-
-#define USUAL_WAIT_MS 5000
 
 /* One run over all locations. */
 struct run {
@@ -99,7 +98,7 @@ static int open_location(struct run *run, const char *directory, int wait_ms, es
         rc = esdb_archive_open(run->db, directory, flags, out, err);
     else if (rc == 0)
         rc = es_archive_open_checked(run->db, directory, flags, out, err);
-    esdb_set_lock_timeout(run->db, USUAL_WAIT_MS);
+    esdb_set_lock_timeout(run->db, ES_USUAL_WAIT_MS);
     return rc;
 }
 
