@@ -193,7 +193,9 @@ CPPFLAGS_ALL += $(strip $(call ask_cflags,$(LIBS_lib) xxhash z jq onig))
 
 # A static program starts in three quarters of the time (p50 of posix_spawn and wait: static-pie 444 µs, dynamic 589 µs;
 # without PIE 438 µs, which is not worth giving up address randomization). Sanitizers need the dynamic libc.
-LINK_TOOL = $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),-pie,$(if $(call once,has_all_archives,TOOL_LIBS),-static-pie,-pie))
+# They also add megabytes of pointers, and relocating those would take a quarter of a short command's time.
+LINK_DYNAMIC := $(if $(SANITIZE),-no-pie,-pie)
+LINK_TOOL = $(if $(SANITIZE)$(COVERAGE)$(filter 0,$(STATIC)),$(LINK_DYNAMIC),$(if $(call once,has_all_archives,TOOL_LIBS),-static-pie,-pie))
 has_all_archives = $(if $(filter-out %.a -lm,$(call static_libs,$($(1)))),,$(call succeeds, \
     echo 'int main(void) { return 0; }' | $(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -static-pie -o /dev/null -x c - -lm))
 
@@ -308,7 +310,7 @@ $(BUILD)/bin/esdb-httpd: $(SERVER_OBJ)
 $(addprefix $(BUILD)/bin/,$(DYNAMIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/%.o $(CMD_LIB) $(STATIC_LIB)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -pie -Wl,--gc-sections -o $@ \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LINK_DYNAMIC) -Wl,--gc-sections -o $@ \
 	    $(filter %.o,$^) $(CMD_LIB) $(call replicate_libs,$*) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) $(LIBS_$*)) \
 	    $(call shared_libs,$(SHARED_LIBS_$*))
 
