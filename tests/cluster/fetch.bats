@@ -445,9 +445,17 @@ id_of() {
     wait "${node_pid[b]}" || node_status=$?
     unset 'node_pid[b]'
     assert_equal "$node_status" 1
-    for part in b/fetch/*.part; do # what is left was synced whole
-        cmp "$part" "a/log/$(basename "$part" .part).log"
+    # The part that the disk did not take is gone, and those before it are whole. The next one may have been begun meanwhile.
+    parts=(b/fetch/*.part)
+    whole=0
+    for segment in a/log/*.log; do
+        part=b/fetch/$(basename "$segment" .log).part
+        [[ ! $part < ${parts[0]} ]] || continue
+        [ -e "$part" ] || break
+        cmp "$part" "$segment"
+        whole=$((whole + 1))
     done
+    ((whole > 0 && ${#parts[@]} <= whole + 1))
     unthrottle a
     start_node b
     wait_for 30 caught_up
