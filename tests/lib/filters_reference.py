@@ -212,7 +212,7 @@ class Query:
     def __init__(self, rng, view):
         self.rng, self.view, self.args = rng, view, []
         self.some = view.shown(float("inf")) if rng.random() < 0.8 else []
-        self.some = self.some or view.events or [Event('{"position":0,"version":0,"epoch_us":0,"stream_id":"a","event_type":"A","event_id":"x"}')]
+        self.some = self.some or view.events or [Event('{"position":0,"version":0,"epoch_us":1700000000000000,"stream_id":"a","event_type":"A","event_id":"x"}')]
         self.target = rng.choice(self.some)
         self.streams, self.regex, self.literal, self.system, self.partition = [], False, False, False, None
         self.types, self.wheres, self.tags, self.all_tags, self.ids = [], [], [], False, []
