@@ -249,9 +249,15 @@ static void after_a_failure_the_handle_only_fails(void **state) {
     struct esdb_error err = {0};
     struct es_jq_results r;
     struct es_buffer lines = {0};
-    send(jq, "1\n", 1);
-    send(jq, "2\n", 1);
-    assert_int_equal(es_jq_receive(jq, &r, &err), ESDB_EUSAGE);
+    int rc = 0;
+    for (int i = 0; rc == 0 && i < 2; i++) { /* on a busy machine, sending may already notice the failure */
+        es_buffer_add_string(&lines, "1\n");
+        rc = es_jq_send(jq, &lines, 1, &err);
+    }
+    es_buffer_release(&lines);
+    if (rc == 0)
+        rc = es_jq_receive(jq, &r, &err);
+    assert_int_equal(rc, ESDB_EUSAGE);
     assert_string_equal(err.text, "the jq program took more than 50 ms of processor time for one event (--x)");
     assert_int_equal(es_jq_receive(jq, &r, NULL), ESDB_EUSAGE);
     assert_int_equal(es_jq_room(jq), 0);
