@@ -335,9 +335,8 @@ falls_behind_removal() {
     fill_disk 16K
     start_node c
     wait_for 30 has_removal
-    # One index is enough, unless it is still open somewhere and frees its space late. Then up to half of the six go.
-    grep -E 'deleted [123] index(es)? \([0-9]+ bytes\) to make room' c.log
-    ls "${indexes[@]:3}"
+    grep -E 'deleted [12] index(es)? \([0-9]+ bytes\) to make room' c.log
+    ls "${indexes[@]:2}"
     (($(esdb-read -S c --count kept) < $(esdb-read -S a --count kept)))
 }
 
