@@ -456,6 +456,7 @@ id_of() {
         whole=$((whole + 1))
     done
     ((whole > 0 && ${#parts[@]} <= whole + 1))
+    cmp -n "$(stat -c %s "${parts[-1]}")" "${parts[-1]}" "a/log/$(basename "${parts[-1]}" .part).log"
     unthrottle a
     start_node b
     wait_for 30 caught_up
