@@ -7,7 +7,9 @@
 #include "format/event.h"
 #include "format/frame.h"
 #include "format/system_streams.h"
+#include "libcore/index/replaced_files.h"
 #include "replicate/host/host.h"
+#include "replicate/storage/disk_probe.h"
 
 #define RESERVED (8u << 10)          /* a barrier and a membership */
 #define RESERVED_CLIENTS (64u << 10) /* what clients leave free for operations that free space (ESDB_USE_RESERVE) */
@@ -94,6 +96,19 @@ static size_t size_until_removal(const struct rep_frames *frames) {
     return has_events ? 0 : frames->len;
 }
 
+/* An index that a reader has open frees its space only when the reader closes it. So at first this deletes only what `len` bytes
+ * need. If that has no effect, readers get time to close those files before it goes on towards the limit. */
+static void delete_indexes(struct rd_host *host, size_t len, uint64_t limit) {
+    if (host->deleted_bytes == 0) {
+        const int store = rd_log_db(host->log)->dir;
+        const uint64_t available = rd_disk_available(store);
+        host->deleted_bytes = rd_log_make_room(host->log, len, len < limit ? len : limit);
+        host->delete_at = rd_disk_available(store) == available ? es_monotonic_ms() + ES_RELEASE_MS : 0;
+    }
+    if (host->deleted_bytes < limit && es_monotonic_ms() >= host->delete_at)
+        host->deleted_bytes += rd_log_make_room(host->log, len, limit - host->deleted_bytes);
+}
+
 /* A majority must store a removal before any node can free space by it. So a follower gives up indexes for that, as a scavenge
  * does on its own node. They are also the last resort of a compaction, so half of them must suffice, however often the leader
  * sends the frames. The frames after the removal get no room. */
@@ -109,8 +124,7 @@ static size_t make_room(void *context, const struct rep_frames *frames, size_t l
     const uint64_t half = (rd_log_index_size(host->log) + host->deleted_bytes) / 2;
     if (needed > half)
         return 0;
-    if (host->deleted_bytes < half)
-        host->deleted_bytes += rd_log_make_room(host->log, len + RESERVED, half - host->deleted_bytes);
+    delete_indexes(host, len + RESERVED, half);
     if (!rd_has_space(host, len))
         return 0;
     host->deleted_bytes = 0;

@@ -73,6 +73,7 @@ struct rd_host {
     bool cannot_fetch;      /* the segments that this node lacks do not fit */
     size_t lacks;           /* bytes that there was no space for */
     uint64_t deleted_bytes; /* of indexes, for frames that still do not fit */
+    uint64_t delete_at;     /* when further indexes may be deleted for them */
     uint64_t refused_at;    /* when the latest append of a client could not be indexed for lack of space; 0: it could */
 
     uint64_t led_at; /* when a leader last sent frames or a heartbeat */

@@ -346,7 +346,8 @@ falls_behind_removal() {
     ln "${indexes[@]}" disk
     fill_disk 16K
     start_node c
-    wait_for 30 test ! -e "${indexes[0]}"
+    wait_for 30 test ! -e "${indexes[1]}"
+    grep -m 1 'to make room' c.log | grep 'deleted 1 index' # at first, a reader might have been the reason
     long_lines 1 kept
     outlast 1 "${node_pid[@]}"
     ls "${indexes[@]: -2}"
