@@ -28,6 +28,11 @@ os.environ.pop('ESDB_STORE', None)
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 
+def first_seed() -> int:
+    """For a row that counts seeds upwards: SEED, or else RUN_SEED, or else a random number."""
+    return int(os.environ.get('SEED') or os.environ.get('RUN_SEED') or random.randrange(10**9))
+
+
 def some(full, bounded):
     """The size of a full run, or SCALE per cent of that of a bounded one."""
     return max(1, bounded * SCALE // 100) if BOUNDED else full
