@@ -29,7 +29,7 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
 
 def first_seed() -> int:
-    """For a row that counts seeds upwards: SEED, or else RUN_SEED, or else a random number."""
+    """Returns SEED, or else RUN_SEED, or else a random number."""
     return int(os.environ.get('SEED') or os.environ.get('RUN_SEED') or random.randrange(10**9))
 
 
