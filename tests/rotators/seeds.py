@@ -90,10 +90,10 @@ def import_meanwhile(verdict: Verdict, importer: str, begin_with: str | None, op
         Run(verdict, rng, importer, False, None).finish()
 
 
-def play_with(options: argparse.Namespace, seed: int, importer: str) -> tuple[Fault | None, list[Fault], collections.Counter[str]]:
+def play_with(options: argparse.Namespace, work: str, seed: int, importer: str) -> tuple[Fault | None, list[Fault], collections.Counter[str]]:
     """Returns the first fault, the flaws that were excused, and the counts."""
-    with tempfile.TemporaryDirectory(prefix='esdb-rotators.', dir='/dev/shm' if os.access('/dev/shm', os.W_OK) else None) as work:
-        os.chdir(work)
+    with tempfile.TemporaryDirectory(dir=work) as directory:
+        os.chdir(directory)
         subprocess.run([f'{options.tools}/esdb-init', '--segment-size', '1M', 'store'], check=True, stdout=subprocess.DEVNULL)
         world = World(random.Random(seed), options.verbose)
         verdict = Verdict(world, options.tools, judges_messages=importer == options.importer)
@@ -111,12 +111,12 @@ def play_with(options: argparse.Namespace, seed: int, importer: str) -> tuple[Fa
             os.chdir('/')
 
 
-def play(options: argparse.Namespace, seed: int) -> tuple[tuple[str, str, str] | None, collections.Counter[str]]:
+def play(options: argparse.Namespace, work: str, seed: int) -> tuple[tuple[str, str, str] | None, collections.Counter[str]]:
     """Returns the kind, the writer and the description of the first fault, and the counts."""
-    fault, flaws, counts = play_with(options, seed, options.importer)
+    fault, flaws, counts = play_with(options, work, seed, options.importer)
     if fault:
         return (fault.kind, fault.writer, str(fault)), counts
     for other in options.as_exact_as if flaws else ():
-        if play_with(options, seed, other)[:2] == (None, []):
+        if play_with(options, work, seed, other)[:2] == (None, []):
             return ('less exact', flaws[0].writer, f'{flaws[0]}, but {other} is exact'), counts
     return None, counts
