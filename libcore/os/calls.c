@@ -399,6 +399,12 @@ int es_claim_pages_if_scarce(int fd, void *map, size_t len) {
     return es_claim_pages(map, len);
 }
 
+uint64_t es_disk_available(int fd) {
+    struct statfs fs;
+    bool known = es_os.fstatfs(fd, &fs) == 0 && fs.f_blocks > 0;
+    return known ? (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize : UINT64_MAX;
+}
+
 bool es_copies_up(int fd) {
     struct statfs st;
     return es_os.fstatfs(fd, &st) == 0 && ((unsigned long)st.f_type & 0xffffffff) == 0x794c7630;

@@ -106,6 +106,8 @@ int es_claim_pages(void *map, size_t len);
 /* The same for a large mapping of that file. Since all claimed pages are written to the disk, it acts only on a btrfs
  * that is nearly full. */
 int es_claim_pages_if_scarce(int fd, void *map, size_t len);
+/* Returns the free bytes of the file system of fd; UINT64_MAX: it does not tell. */
+uint64_t es_disk_available(int fd);
 /* overlayfs: a file of a lower layer is copied when it is first opened to be written. Its inode stays the same, es_pread reads the
  * new file, and an older mapping keeps showing the old one. */
 bool es_copies_up(int fd);

@@ -14,7 +14,6 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "replicate/fetch/fetch.h"
-#include "replicate/storage/disk_probe.h"
 
 #define TIMEOUT_MS 3000u          /* without any answer from a peer */
 #define REST_MS 500u              /* after all peers were asked without success */
@@ -201,7 +200,7 @@ static void discard_parts(struct rd_fetch *f) {
 /* Returns whether so many more bytes fit. If not, starts over later: the parts are useless without the rest, they take the space
  * that a scavenge needs, and the peers may have smaller ones by then. */
 static bool require_space(struct rd_fetch *f, uint64_t bytes) {
-    f->host->cannot_fetch = rd_disk_available(f->folder) < bytes + INSTALL_BYTES;
+    f->host->cannot_fetch = es_disk_available(f->folder) < bytes + INSTALL_BYTES;
     if (f->host->cannot_fetch) {
         discard_parts(f);
         no_space(f);

@@ -8,8 +8,8 @@
 #include "format/frame.h"
 #include "format/system_streams.h"
 #include "libcore/index/replaced_files.h"
+#include "libcore/os/calls.h"
 #include "replicate/host/host.h"
-#include "replicate/storage/disk_probe.h"
 
 #define RESERVED (8u << 10)          /* a barrier and a membership */
 #define RESERVED_CLIENTS (64u << 10) /* what clients leave free for operations that free space (ESDB_USE_RESERVE) */
@@ -101,9 +101,9 @@ static size_t size_until_removal(const struct rep_frames *frames) {
 static void delete_indexes(struct rd_host *host, size_t len, uint64_t limit) {
     if (host->deleted_bytes == 0) {
         const int store = rd_log_db(host->log)->dir;
-        const uint64_t available = rd_disk_available(store);
+        const uint64_t available = es_disk_available(store);
         host->deleted_bytes = rd_log_make_room(host->log, len, len < limit ? len : limit);
-        host->delete_at = rd_disk_available(store) == available ? es_monotonic_ms() + ES_RELEASE_MS : 0;
+        host->delete_at = es_disk_available(store) == available ? es_monotonic_ms() + ES_RELEASE_MS : 0;
     }
     if (host->deleted_bytes < limit && es_monotonic_ms() >= host->delete_at)
         host->deleted_bytes += rd_log_make_room(host->log, len, limit - host->deleted_bytes);

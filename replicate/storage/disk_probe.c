@@ -22,17 +22,11 @@ static int write_block(const esdb *db, int folder) {
     return rc;
 }
 
-uint64_t rd_disk_available(int fd) {
-    struct statfs fs;
-    bool known = es_os.fstatfs(fd, &fs) == 0 && fs.f_blocks > 0;
-    return known ? (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize : UINT64_MAX;
-}
-
 int rd_disk_probe(const esdb *db, uint64_t *available) {
     int folder = es_opendirat(db->dir, "raft");
     int rc = folder < 0 ? folder : write_block(db, folder);
     if (rc == 0)
-        *available = rd_disk_available(folder);
+        *available = es_disk_available(folder);
     es_close(&folder);
     return rc;
 }

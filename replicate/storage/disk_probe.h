@@ -9,7 +9,4 @@
  * system, or UINT64_MAX if it does not say. Returns 0 or -errno. */
 int rd_disk_probe(const esdb *db, uint64_t *available);
 
-/* Returns the free bytes of the file system of fd; UINT64_MAX: it does not tell. */
-uint64_t rd_disk_available(int fd);
-
 #endif
