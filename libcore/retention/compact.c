@@ -241,8 +241,8 @@ static int compact_segment(struct es_compaction *c, uint64_t name, uint64_t next
     return rc;
 }
 
-/* Segments for which there was no space are tried again as long as others free some. On a node, that takes effect only when the
- * daemon has closed the old files. */
+/* Segments for which there was no space are tried again as long as others free some. That takes effect only when other
+ * processes have closed the old files. */
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     bool *done = calloc(count + 1, sizeof *done), again = true, has_waited = false;
     uint64_t damaged = 0;
@@ -264,7 +264,8 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
             else
                 rc = es_pass_on(err, c->forgets ? rc : note_problem(c, rc, &why), &why);
         }
-        const bool waits = rc == 0 && no_space > 0 && rewrites == 0 && !has_waited && c->db->settings.replicated;
+        const bool may_get_space = c->out->segments > 0 || c->db->settings.replicated;
+        const bool waits = rc == 0 && no_space > 0 && rewrites == 0 && !has_waited && may_get_space;
         if (waits)
             es_await_freed_space(c->db);
         has_waited = waits;
@@ -398,6 +399,9 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     es_unlock_compaction(db);
     es_superseded_release(&c.superseded);
     es_window_release(&c.window);
+    /* If less is free than the old files take, the caller's next append may need their space. */
+    if (rc == 0 && es_disk_available(db->log) < out->bytes_before)
+        es_await_freed_space(db);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));
 }
 

@@ -7,8 +7,8 @@
 /* A question for the daemon. The answer is empty. ESDB_EUNAVAILABLE: it may still have replaced files open. */
 #define ES_CLOSED_QUESTION "closed"
 
-/* On a node: waits until the daemon has closed all replaced files, and other processes have had the time to do so. It gives up on
- * a daemon that hangs. */
+/* Gives other processes the time to close replaced files. On a node, it also waits until the daemon has closed them, unless the
+ * daemon hangs. */
 void es_await_freed_space(esdb *db);
 
 #endif

@@ -353,22 +353,33 @@ falls_behind_removal() {
     ls "${indexes[@]: -2}"
 }
 
+# scavenge_beside_slow_daemon FREE: the daemon has all segments open, and stops when the first is replaced.
 # shellcheck disable=SC2154 # pause_after sets it
-@test "a scavenge that lacks space waits until a slow daemon has closed the replaced segments" {
-    needs_root
+scavenge_beside_slow_daemon() {
     small_follower 2M 24
     esdb-stream -S a truncate --before 2399 old
     wait_for 30 has_removal
     kill_node c TERM
     start_node c # it opens all segments
     wait_for 30 healthy a
-    fill_disk 2400K
+    fill_disk "$1"
     pause_after /^rename 1 -P "$PWD/disk/c/log" esdb-scavenge -q -S c --compact-only
     kill -STOP "${node_pid[c]}"
     kill -CONT "$paused"
     sleep 4 # sleep: the daemon is this late
+    refute has_ended "$paused"
     kill -CONT "${node_pid[c]}"
     finish_paused
+}
+
+@test "a scavenge that lacks space waits until a slow daemon has closed the replaced segments" {
+    needs_root
+    scavenge_beside_slow_daemon 2400K
+}
+
+@test "a scavenge that leaves little space ends only when a slow daemon has closed the replaced segments" {
+    needs_root
+    scavenge_beside_slow_daemon 9M
 }
 
 @test "a daemon starts although a slow reader is rebuilding the head page" {

@@ -2,6 +2,7 @@
 # On a full disk, the step that the message names works: for a standalone store, and for the target of a backup.
 load ../lib/load
 load ../lib/advice
+load ../lib/paused
 
 setup() {
     esdb_setup
@@ -10,6 +11,7 @@ setup() {
 }
 
 teardown() {
+    kill_paused
     cd /
     umount "$BATS_TEST_TMPDIR/disk" 2>/dev/null || true
 }
@@ -77,6 +79,42 @@ noisy() {
     events 1000 a | esdb-append -q
     assert_equal "$(esdb-read a --count)" 9000
     esdb-verify
+}
+
+# scavenge_beside_reader BYTES: the segments mix events that go with so many bytes that stay. Hard links keep their space, as a
+# reader would, until the scavenge waits.
+scavenge_beside_reader() {
+    small_disk 4M
+    new_store disk/store --segment-size 64K
+    for _ in $(seq 20); do
+        noisy 20000 old
+        noisy "$1" kept
+    done
+    mkdir disk/held
+    segments=(disk/store/log/*.log)
+    ln "${segments[@]:0:${#segments[@]}-1}" disk/held
+    use_up_space
+    truncate -s -200K disk/ballast
+    pause_after /nanosleep 1 esdb-scavenge -q --keep 1 --no-require-snapshot old
+    rm -r disk/held
+    finish_paused
+    noisy 250000 new
+}
+
+@test "a scavenge on a full disk gives readers time to close the old files before it ends" {
+    scavenge_beside_reader 10
+}
+
+@test "a scavenge that lacks space goes on when readers have closed the old files" {
+    scavenge_beside_reader 20000
+}
+
+@test "a scavenge does not wait for readers if the disk has room" {
+    small_disk 4M
+    new_store disk/store --segment-size 64K
+    noisy 200000 old
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -qq -o sleeps -e trace=/nanosleep esdb-scavenge -q --keep 1 --no-require-snapshot old
+    assert_empty_stdout cat sleeps
 }
 
 @test "a segment that there was no space to begin is not reported as lost" {
