@@ -16,6 +16,7 @@
 #include "libcore/files/known_place.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
+#include "libcore/retention/freed_space.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/parked_copies.h"
 #include "libcore/retention/plan_archives.h"
@@ -134,20 +135,24 @@ void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archiv
     c->sum.left = done.left;
 }
 
-static void show_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c) {
+static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c) {
     if (c->rc == 0 || esdb_exit_status(c->rc) == ES_EXIT_INCOMPLETE || c->sum.segments > 0)
         cmd_show_compaction(q, &c->sum);
     if (c->sum.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c->sum.left);
     if (c->rc == 0 && !q->quiet)
         cmd_remind_of_merging(db);
+    if (c->rc == 0 && es_needs_freed_space(db, &c->sum)) {
+        cmd_out_flush(cmd_stdout());
+        es_await_freed_space(db);
+    }
 }
 
 int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current,
                          struct esdb_error *err) {
     struct cmd_compactions c = {0};
     cmd_compact(db, q, are_archives_current, &c);
-    show_compactions(db, q, &c);
+    finish_compactions(db, q, &c);
     *err = c.err;
     return c.rc;
 }
@@ -311,7 +316,7 @@ static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
     cmd_compact(db, q, false, &c);
     if (size_step)
         status = graver(status, size_step(db, q, &c));
-    show_compactions(db, q, &c);
+    finish_compactions(db, q, &c);
     /* Compaction examines the directory of a policy too, and then meets the same failure outside the store's files. */
     const bool is_repeated = c.rc == reported.code && !c.err.file[0];
     if (c.rc < 0 && !(archived != 0 && (c.rc == ESDB_EINCOMPLETE || is_repeated)))

@@ -399,9 +399,6 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     es_unlock_compaction(db);
     es_superseded_release(&c.superseded);
     es_window_release(&c.window);
-    /* If less is free than the old files take, the caller's next append may need their space. */
-    if (rc == 0 && es_disk_available(db->log) < out->bytes_before)
-        es_await_freed_space(db);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));
 }
 

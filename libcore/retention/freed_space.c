@@ -22,6 +22,10 @@ static bool daemon_may_hold_files(esdb *db) {
     return rc == ESDB_EUNAVAILABLE;
 }
 
+bool es_needs_freed_space(const esdb *db, const struct esdb_compaction *done) {
+    return es_disk_available(db->log) < done->bytes_before;
+}
+
 void es_await_freed_space(esdb *db) {
     const uint64_t deadline = es_monotonic_ms() + HANGS_MS;
     es_sleep_ms(ES_RELEASE_MS); /* for servers and readers, which cannot be asked */

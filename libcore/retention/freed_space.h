@@ -7,6 +7,9 @@
 /* A question for the daemon. The answer is empty. ESDB_EUNAVAILABLE: it may still have replaced files open. */
 #define ES_CLOSED_QUESTION "closed"
 
+/* Returns whether less is free than the replaced files take, so that the next append may need their space. */
+bool es_needs_freed_space(const esdb *db, const struct esdb_compaction *done);
+
 /* Gives other processes the time to close replaced files. On a node, it also waits until the daemon has closed them, unless the
  * daemon hangs. */
 void es_await_freed_space(esdb *db);

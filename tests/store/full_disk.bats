@@ -109,6 +109,23 @@ scavenge_beside_reader() {
     scavenge_beside_reader 20000
 }
 
+@test "a scavenge reaches its size limit and prints its report before it waits for readers" {
+    small_disk 4M
+    new_store disk/store --segment-size 64K
+    for _ in $(seq 40); do
+        noisy 10 old
+        noisy 40000 logs
+    done
+    esdb-stream truncate --before 39 old
+    esdb-stream set --max-size 2M logs
+    use_up_space
+    truncate -s -300K disk/ballast
+    pause_after /nanosleep 1 esdb-scavenge >report
+    esdb-stat --json | jq_true '.log_size + .index_size + .table_size <= 2097152'
+    tail -n 1 report | jq_true '.segments > 0'
+    finish_paused
+}
+
 @test "a scavenge does not wait for readers if the disk has room" {
     small_disk 4M
     new_store disk/store --segment-size 64K
