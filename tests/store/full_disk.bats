@@ -95,7 +95,7 @@ scavenge_beside_reader() {
     ln "${segments[@]:0:${#segments[@]}-1}" disk/held
     use_up_space
     truncate -s -200K disk/ballast
-    pause_after /nanosleep 1 esdb-scavenge -q --keep 1 --no-require-snapshot old
+    pause_after /nanosleep 1 esdb-scavenge -q --keep 1 --no-require-snapshot old # sleep: the scavenge's own, at which it is stopped
     rm -r disk/held
     finish_paused
     noisy 250000 new
@@ -120,7 +120,7 @@ scavenge_beside_reader() {
     esdb-stream set --max-size 2M logs
     use_up_space
     truncate -s -300K disk/ballast
-    pause_after /nanosleep 1 esdb-scavenge >report
+    pause_after /nanosleep 1 esdb-scavenge >report # sleep: the scavenge's own, at which it is stopped
     esdb-stat --json | jq_true '.log_size + .index_size + .table_size <= 2097152'
     tail -n 1 report | jq_true '.segments > 0'
     finish_paused
