@@ -12,6 +12,7 @@ static_assert(offsetof(struct fmt_head, wake) == 256, "layout");
 static_assert(offsetof(struct fmt_head, tombstones_end) == 280, "layout");
 static_assert(offsetof(struct fmt_head, appended_mark) == 384, "layout");
 static_assert(offsetof(struct fmt_head, synced_mark) == 512, "layout");
+static_assert(offsetof(struct fmt_head, stamp) == 768, "layout");
 static_assert(sizeof(struct fmt_head) == FMT_HEAD_SIZE, "one page");
 static_assert(sizeof(struct fmt_mark) == 64, "one cache line");
 
@@ -37,6 +38,10 @@ bool fmt_word_decode(uint64_t word, uint64_t *value) {
 
 uint64_t fmt_mark_check(const struct fmt_mark *m) {
     return fmt_checksum(m, offsetof(struct fmt_mark, check));
+}
+
+uint64_t fmt_mount_stamp_check(const struct fmt_mount_stamp *s) {
+    return fmt_checksum(s, offsetof(struct fmt_mount_stamp, check));
 }
 
 uint64_t fmt_head_check(const struct fmt_head *h) {

@@ -1,6 +1,6 @@
 /* head.h: a page shared by all processes: watermarks, generation, wake-up words. FORMAT.md section 7. It is a cache:
  * wrong contents can cause a rebuild, never wrong results. Host byte order, since it is only valid on one machine until
- * the next boot.
+ * the next boot or mount.
  *
  *    0  8    magic "ESDBHEAD"          64  u64  generation   (word)      384  2 x 64  marks of appended
  *    8  u32  version                  128  u64  appended     (word)      512  2 x 64  marks of synced
@@ -18,6 +18,7 @@
  *                                     288  u64  appender (word): inode of the lock file of the append lock
  *                                     296  u32  appender_pid: the process that holds it
  *                                     640  2 x 64  marks of committed, in a replicated store
+ *                                     768  24   mount stamp
  */
 #ifndef FMT_HEAD_H
 #define FMT_HEAD_H
@@ -41,6 +42,13 @@ struct fmt_mark {
     uint64_t last_epoch_us; /* 40 */
     uint64_t checksum;      /* 48 of the frame: prev_checksum of the next one */
     uint64_t check;         /* 56 */
+};
+
+/* Says during which mounting of the file system a generation was made. Versions up to 1.1 neither read nor clear it. */
+struct fmt_mount_stamp {
+    uint64_t mount;      /*  0 identity of that mounting; 0: unknown */
+    uint64_t generation; /*  8 */
+    uint64_t check;      /* 16 of the other members */
 };
 
 struct fmt_head {
@@ -73,7 +81,8 @@ struct fmt_head {
     struct fmt_mark appended_mark[2];  /* 384 */
     struct fmt_mark synced_mark[2];    /* 512 */
     struct fmt_mark committed_mark[2]; /* 640 */
-    char rest[FMT_HEAD_SIZE - 768];
+    struct fmt_mount_stamp stamp;      /* 768 */
+    char rest[FMT_HEAD_SIZE - 792];
 };
 
 /* A self-checking word: a 48-bit value and 16 bits derived from it. Zero is not a valid word. */
@@ -83,6 +92,7 @@ uint64_t fmt_word_encode(uint64_t value);
 bool fmt_word_decode(uint64_t word, uint64_t *value);
 
 uint64_t fmt_mark_check(const struct fmt_mark *m);
+uint64_t fmt_mount_stamp_check(const struct fmt_mount_stamp *s);
 uint64_t fmt_head_check(const struct fmt_head *h);
 
 #endif

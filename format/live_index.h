@@ -1,7 +1,7 @@
 /* live_index.h: the shared index of the active segment. FORMAT.md section 8. It is written only under the append lock:
  * first an entry, then the word that links to it, so that readers, which take no lock, see either the old chain or the
  * new one. All words and entries have check bits, and each match is verified against the log. Host byte order, since it
- * is only valid on one machine until the next boot.
+ * is only valid on one machine until the next boot or mount.
  *
  * file: header page (4096) | entries[capacity] (40 each) | stream buckets[capacity] (8) |
  *       keys[key_capacity] (16 each) | key buckets[key_capacity] (8)

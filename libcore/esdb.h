@@ -428,7 +428,7 @@ ESDB_API bool esdb_pattern_match(struct esdb_text pattern, struct esdb_text text
 enum esdb_head_state {
     ESDB_HEAD_VALID = 0,
     ESDB_HEAD_ABSENT,
-    ESDB_HEAD_STALE /* from another boot or location */,
+    ESDB_HEAD_STALE /* from another boot, mount or location */,
     ESDB_HEAD_BAD
 };
 

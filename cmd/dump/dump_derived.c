@@ -54,6 +54,13 @@ static const struct field mark[] = {
     {0},
 };
 
+static const struct field mount_stamp[] = {
+    {"mount", U64, 8, "valid until the file system is mounted again; 0: unknown"},
+    {"generation", U64, 8, "that was made during this mount"},
+    {"check", SUM, 8, "of bytes 0 to 15"},
+    {0},
+};
+
 static const char *const mark_names[] = {"appended mark, first", "appended mark, second", "synced mark, first",
                                          "synced mark, second"};
 enum { MARKS_AT = 384, MARK_SIZE = 64, MARKS = 4 };
@@ -139,6 +146,18 @@ static void put_mark(struct dump *d, unsigned i) {
     cmd_dump_end(d);
 }
 
+static void put_bytes_after_marks(struct dump *d, const struct fmt_head *h) {
+    size_t at = offsetof(struct fmt_head, committed_mark);
+    if (!fmt_all_zero(&h->stamp, sizeof h->stamp)) {
+        struct sum sums[] = {{"check", fmt_mount_stamp_check(&h->stamp)}, {0}};
+        cmd_dump_raw_fields(d, at, sizeof h->committed_mark, "marks", "of committed, on a node");
+        if (cmd_dump_wanted(d, offsetof(struct fmt_head, stamp), sizeof h->stamp))
+            cmd_dump_structure(d, offsetof(struct fmt_head, stamp), "mount stamp", mount_stamp, sums);
+        at = offsetof(struct fmt_head, rest);
+    }
+    cmd_dump_raw_fields(d, at, d->size - at, "rest", "not used");
+}
+
 void cmd_dump_head(struct dump *d) {
     struct fmt_head h;
     if (!take_head(d->base, d->size, &h)) {
@@ -157,7 +176,7 @@ void cmd_dump_head(struct dump *d) {
     for (unsigned i = 0; i < MARKS; i++)
         put_mark(d, i);
     if (d->bytes)
-        cmd_dump_raw_fields(d, 640, d->size - 640, "rest", "not used");
+        put_bytes_after_marks(d, &h);
 }
 
 /* ---- live index ---- */

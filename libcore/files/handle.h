@@ -138,6 +138,7 @@ struct esdb {
     ino_t settings_inode;      /* of the store.yaml that settings were read from, or of an older one */
     unsigned char boot_id[16]; /* of the running kernel, as this process or another living one sees it */
     bool holds_boot;           /* the lock byte of that boot id is held */
+    uint64_t mount;            /* os/mount_identity.h; 0: unknown */
 
     struct fmt_head *head; /* NULL: absent or of a wrong size */
     int head_fd;

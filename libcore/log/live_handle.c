@@ -1,5 +1,6 @@
 #include "libcore/log/live_handle.h"
 
+#include <fcntl.h>
 #include <stddef.h>
 
 #include "libcore/log/shared_head.h"
@@ -29,6 +30,14 @@ void es_live_retire(struct es_live *l) {
     es_munmap(l->map, l->size);
     es_close(&l->fd);
     *l = (struct es_live){.fd = -1};
+}
+
+void es_live_retire_file(const esdb *db, uint64_t segment) {
+    char name[ES_NAME_SIZE];
+    es_segment_name(segment, ES_NAME_LIVE, name);
+    struct es_live file = {.fd = es_openat(db->log, name, O_RDWR, 0), .writable = true};
+    if (file.fd >= 0)
+        es_live_retire(&file);
 }
 
 void es_live_discard(esdb *db, uint64_t segment) {

@@ -15,6 +15,7 @@ void es_live_close(esdb *db);
 
 /* Closes the index, and marks it as replaced for other processes that have it open. */
 void es_live_retire(struct es_live *l);
+void es_live_retire_file(const esdb *db, uint64_t segment); /* the same for one that this handle need not have open */
 
 /* Removes the live index of a segment, which is rebuilt when needed. */
 void es_live_discard(esdb *db, uint64_t segment);

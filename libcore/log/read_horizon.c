@@ -76,9 +76,9 @@ static bool head_is_old(esdb *db, const struct es_horizon *v) {
     return false;
 }
 
-/* Returns what changes when a writer uses the head page, which it has found to be current. 0: the page is not valid. */
+/* Returns what changes when a writer uses the head page, which it has found to be current. 0: no writer can use it. */
 static uint64_t head_progress(esdb *db) {
-    return es_head_valid(db) ? 1 + es_head_appended(db) + es_head_synced(db) : 0;
+    return es_head_valid(db) || es_head_of_other_mount(db) ? 1 + es_head_appended(db) + es_head_synced(db) : 0;
 }
 
 static int visible_by_head(esdb *db, struct es_horizon *out, struct esdb_error *err) {
@@ -125,18 +125,27 @@ static struct es_horizon up_to_damage(const struct es_tail_scan *s, uint64_t los
     return v;
 }
 
+/* After a remount, the last frames have either survived on the disk, or a writer that still uses the old head page is about to sync
+ * them. A sync makes them durable in both cases, and needs no permission to write. */
+static void confirm_after_remount(esdb *db, struct es_segment *seg, const struct es_tail_scan *s) {
+    if (db->settings.replicated || db->confirmed_index >= s->end.index)
+        return;
+    int fd = es_segment_descriptor(db, seg, NULL);
+    if (fd >= 0 && es_fdatasync(fd) == 0 && es_check_poison(db, NULL) == 0)
+        db->confirmed_index = s->end.index;
+}
+
 /* Determines the visible part without a valid head page. If head is absent, or of another boot or place, no process has
- * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged, a
- * writer may be between writing and syncing: frames count once they are proven durable. */
+ * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged or of
+ * another mount, a writer may be between writing and syncing: frames count once they are proven durable. */
 static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     uint64_t lost = 0, progress = head_progress(db);
     struct es_segment *seg;
     int rc = last_readable(db, &seg, &lost, err);
     if (rc < 0)
         return rc;
-    enum esdb_head_state head = es_head_state(db);
-    bool at_rest = db->settings.backup || head == ESDB_HEAD_ABSENT || head == ESDB_HEAD_STALE ||
-                   es_fs_of(db->dir) == ES_FS_READ_ONLY;
+    const bool was_remounted = es_head_of_other_mount(db);
+    bool at_rest = db->settings.backup || es_head_excludes_writers(db) || es_fs_of(db->dir) == ES_FS_READ_ONLY;
     at_rest = at_rest && es_check_poison(db, NULL) == 0; /* otherwise the newest frames may never have been durable */
     struct es_tail_scan s;
     rc = es_scan_tail_unlocked(db, seg, &s, err);
@@ -147,6 +156,11 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
     if (es_head_valid(db) && visible_by_head(db, out, err) == 0 &&
         (head_progress(db) != progress || !head_is_old(db, out)))
         return 0; /* frames that a writer has synced since the walk are not missing */
+    if (was_remounted && es_head_of_other_mount(db) && head_progress(db) != progress &&
+        visible_by_head(db, out, NULL) == 0 && out->index >= s.end.index)
+        return 0; /* the same for a writer that has not noticed the remount */
+    if (was_remounted && !at_rest)
+        confirm_after_remount(db, seg, &s);
     if (!damaged && !s.newer && !db->settings.replicated && (at_rest || db->confirmed_index >= s.end.index))
         es_notice_hidden_frames(db, &s);
     if (damaged && !s.newer)

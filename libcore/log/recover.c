@@ -129,16 +129,31 @@ static int confirm_before_rest(esdb *db, struct es_segment *seg, const struct es
     return es_fail(err, ESDB_EUNAVAILABLE, "%s: the log ends with an incomplete append", db->path);
 }
 
+/* A new generation tells the writers that wait for a sync that their frames may be gone, and they fail. A page that is rebuilt
+ * only for its stamp spares them that, so that an upgrade interrupts no running writer. */
+static uint64_t choose_generation(const esdb *db, const struct es_tail_scan *s) {
+    bool may_stay = es_head_lacks_stamp(db) && es_head_has_other_writers(db) && s->end.index >= es_head_appended(db);
+    return may_stay ? es_head_generation(db) : ES_NEW_GENERATION;
+}
+
+/* The disk may still hold a page without a stamp, which readers would trust after the next mount. */
+static int sync_stamp(const esdb *db, struct esdb_error *err) {
+    if (db->mount == 0 || db->settings.user.durability == ESDB_NOT_DURABLE)
+        return 0;
+    int rc = es_fsync(db->head_fd);
+    return rc < 0 ? es_fail(err, rc, "%s/head", db->path) : 0;
+}
+
 /* Rebuilds the head page after a scan that found no damage. The sync lock is held too. */
 static int rebuild_from(esdb *db, struct es_segment *seg, const struct es_tail_scan *s, bool poisoned,
                         struct esdb_error *err) {
-    enum esdb_head_state head = es_head_state(db);
-    bool at_rest = head == ESDB_HEAD_STALE || head == ESDB_HEAD_ABSENT;
+    bool at_rest = es_head_excludes_writers(db);
     if (!es_may_recover(db) && s->rest_end > s->end.end_offset)
         return confirm_before_rest(db, seg, s, at_rest, err);
     int rc = es_head_refresh(db, err);
     if (rc < 0)
         return rc;
+    const uint64_t generation = choose_generation(db, s);
     es_head_invalidate(db);
     rc = es_active_open(db, seg->name, err);
     if (rc == 0)
@@ -147,10 +162,13 @@ static int rebuild_from(esdb *db, struct es_segment *seg, const struct es_tail_s
         return rc;
     if (s->end.frame_offset == 0 && (rc = es_fsync(db->log)) < 0) /* its creator may have died before this sync */
         return es_write_failed(db, "syncing the log's directory", rc, err);
+    if (generation != ES_NEW_GENERATION)
+        es_live_retire_file(db, seg->name);
     es_live_discard(db, seg->name);
     uint64_t committed =
         db->settings.replicated ? es_known_committed(db, seg, s->committed, s->end.index) : FMT_COMMITTED_IS_SYNCED;
-    return es_head_renew(db, &s->end, committed, poisoned, err);
+    rc = es_head_renew(db, &s->end, committed, poisoned, generation, err);
+    return rc == 0 ? sync_stamp(db, err) : rc;
 }
 
 int es_rebuild(esdb *db, struct esdb_error *err) {

@@ -131,6 +131,26 @@ static uint64_t value_or_zero(const _Atomic uint64_t *word) {
     return v;
 }
 
+/* Returns the mount that the stamp names, or 0 if the stamp is damaged or belongs to another generation. During a rebuild there
+ * is no generation, and the old stamp still counts. */
+static uint64_t stamped_mount(const struct fmt_head *h) {
+    const uint64_t generation = value_or_zero(&h->generation);
+    const struct fmt_mount_stamp stamp = h->stamp;
+    bool counts = stamp.check == fmt_mount_stamp_check(&stamp) && (generation == 0 || generation == stamp.generation);
+    return counts ? stamp.mount : 0;
+}
+
+static bool names_other_mount(const esdb *db) {
+    const uint64_t mount = db->mount != 0 ? stamped_mount(db->head) : 0;
+    return mount != 0 && mount != db->mount;
+}
+
+static bool names_other_boot_or_place(const esdb *db) {
+    const struct fmt_head *h = db->head;
+    return memcmp(h->boot_id, db->boot_id, sizeof h->boot_id) != 0 || h->device != (uint64_t)db->head_device ||
+           h->inode != (uint64_t)db->head_inode || h->incarnation != db->settings.incarnation;
+}
+
 enum esdb_head_state es_head_state(const esdb *db) {
     const struct fmt_head *h = db->head;
     if (!h)
@@ -138,8 +158,7 @@ enum esdb_head_state es_head_state(const esdb *db) {
     if (memcmp(h->magic, FMT_HEAD_MAGIC, sizeof h->magic) != 0 || h->version != FMT_HEAD_VERSION ||
         h->check != fmt_head_check(h))
         return ESDB_HEAD_BAD;
-    if (memcmp(h->boot_id, db->boot_id, sizeof h->boot_id) != 0 || h->device != (uint64_t)db->head_device ||
-        h->inode != (uint64_t)db->head_inode || h->incarnation != db->settings.incarnation)
+    if (names_other_boot_or_place(db) || names_other_mount(db))
         return ESDB_HEAD_STALE;
     uint64_t v;
     if (!es_word_get(&h->generation, &v) || !es_word_get(&h->appended, &v) || !es_word_get(&h->synced, &v) ||
@@ -154,6 +173,22 @@ static bool is_intact(const struct fmt_head *h) {
 
 bool es_head_of_other_boot(const esdb *db) {
     return is_intact(db->head) && memcmp(db->head->boot_id, db->boot_id, sizeof db->boot_id) != 0;
+}
+
+bool es_head_of_other_mount(const esdb *db) {
+    return is_intact(db->head) && !names_other_boot_or_place(db) && names_other_mount(db);
+}
+
+bool es_head_excludes_writers(const esdb *db) {
+    return !db->head || (es_head_state(db) == ESDB_HEAD_STALE && names_other_boot_or_place(db));
+}
+
+bool es_head_lacks_stamp(const esdb *db) {
+    return db->mount != 0 && db->head && stamped_mount(db->head) == 0 && es_head_valid(db);
+}
+
+bool es_head_has_other_writers(const esdb *db) {
+    return es_is_locked(db->lock, boot_byte(db->boot_id));
 }
 
 /* Ignores the device, whose number may change after a boot. */
@@ -299,7 +334,7 @@ void es_head_invalidate(esdb *db) {
     atomic_store(&db->head->generation, 0);
 }
 
-int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned,
+int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned, uint64_t generation,
                   struct esdb_error *err) {
     assert(db->holds_append && db->holds_sync);
     assert(committed == FMT_COMMITTED_IS_SYNCED || committed <= appended->index);
@@ -308,6 +343,8 @@ int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed,
     int rc = es_random(&chance, sizeof chance);
     if (rc < 0)
         return es_fail(err, rc, "%s/head: getting random numbers", db->path);
+    if (generation == ES_NEW_GENERATION)
+        generation = 1 + chance % (FMT_WORD_MAX - 1);
     if (!es_head_in_place(db) || es_head_state(db) == ESDB_HEAD_STALE)
         es_forget_other_appender(db);
     memcpy(h->magic, FMT_HEAD_MAGIC, sizeof h->magic);
@@ -327,6 +364,9 @@ int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed,
     es_word_set(&h->committed, committed);
     es_publish_appended(db, appended);
     es_publish_synced(db, appended);
-    es_word_set(&h->generation, 1 + chance % (FMT_WORD_MAX - 1));
+    struct fmt_mount_stamp stamp = {.mount = db->mount, .generation = generation};
+    stamp.check = fmt_mount_stamp_check(&stamp);
+    h->stamp = stamp;
+    es_word_set(&h->generation, generation);
     return 0;
 }

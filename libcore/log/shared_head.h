@@ -1,4 +1,8 @@
-/* shared_head.h: the mapped head page of an open store (format/head.h has its layout). */
+/* shared_head.h: the mapped head page of an open store (format/head.h has its layout).
+ *
+ * Changes to the page and to the live index are not synced, so both count only while the kernel keeps them in memory: during one
+ * boot, and while the file system stays mounted. A stamp names the mount. Some writers cannot tell mounts apart (versions up to 1.1,
+ * and processes without /sys). They make pages without a stamp, and go on using a page of another mount. */
 #ifndef ES_LOG_SHARED_HEAD_H
 #define ES_LOG_SHARED_HEAD_H
 
@@ -17,13 +21,26 @@ int es_head_refresh(esdb *db, struct esdb_error *err);
 /* For readers: maps the head page again if the file in the directory was replaced. */
 void es_head_look_again(esdb *db);
 
-/* Returns whether the head page is of this boot, place and incarnation, with every word intact. */
+/* Returns whether the head page is of this boot, mount, place and incarnation, with every word intact. */
 bool es_head_valid(const esdb *db);
 enum esdb_head_state es_head_state(const esdb *db);
 
 /* Returns whether the head page is intact, but not written during this machine's current boot: then everything read
  * from the log was on disk. */
 bool es_head_of_other_boot(const esdb *db);
+
+/* Returns whether the head page is stale only because the file system was mounted again. Unlike after a boot, a writer may be
+ * using it all the same. */
+bool es_head_of_other_mount(const esdb *db);
+
+/* Returns whether the head page shows that nobody is writing, because every writer would have made it valid first. */
+bool es_head_excludes_writers(const esdb *db);
+
+/* Returns whether the head page is valid, but does not name its mount, although this handle could. */
+bool es_head_lacks_stamp(const esdb *db);
+
+/* For a handle that can write: returns whether another open handle has written during this boot. */
+bool es_head_has_other_writers(const esdb *db);
 
 /* Returns whether the head page is intact and was made for this place, in any boot. */
 bool es_head_in_place(const esdb *db);
@@ -95,7 +112,10 @@ void es_head_wake_round(esdb *db, uint32_t bit);
 /* For a rebuild: makes the head page invalid for all processes; es_head_renew makes it valid again. Append lock held,
  * and the sync lock too for es_head_renew. */
 void es_head_invalidate(esdb *db);
-/* committed: the frame up to which a replicated store is visible, else FMT_COMMITTED_IS_SYNCED. */
-int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned, struct esdb_error *err);
+/* committed: the frame up to which a replicated store is visible, else FMT_COMMITTED_IS_SYNCED.
+ * generation: the one that the page had, or ES_NEW_GENERATION. */
+#define ES_NEW_GENERATION 0u
+int es_head_renew(esdb *db, const struct fmt_mark *appended, uint64_t committed, bool poisoned, uint64_t generation,
+                  struct esdb_error *err);
 
 #endif

@@ -70,7 +70,8 @@ static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_erro
     struct es_horizon v;
     uint64_t tombstones_end = 0;
     bool is_known = es_head_tombstones(w->db, 0, &tombstones_end);
-    if (is_known ? tombstones_end <= w->known_end : !es_head_valid(w->db)) { /* a writer makes it valid first */
+    bool may_be_in_use = es_head_valid(w->db) || es_head_of_other_mount(w->db); /* else a writer makes it valid first */
+    if (is_known ? tombstones_end <= w->known_end : !may_be_in_use) {
         w->stamp = stamp;
         return 0;
     }

@@ -212,19 +212,23 @@ int es_replica_sync_all(struct es_replica *r, struct esdb_error *err) {
     return rc;
 }
 
-/* Returns the newest frame that readers are shown already; 0: none, or it is not one of this log. The frames and raft/state lag
- * behind that, so without it, events would vanish until a leader commits them again. */
-static uint64_t find_published(struct es_replica *r) {
-    const esdb *db = r->db;
+/* Returns the newest frame that readers are shown already; index 0: none. The frames and raft/state lag behind that, so without
+ * it, events would vanish until a leader commits them again. */
+static struct fmt_mark find_published(const esdb *db) {
+    struct fmt_mark m = {0};
+    if (es_head_valid(db))
+        es_mark_find(db->head->committed_mark, es_head_committed(db), &m);
+    return m;
+}
+
+static bool is_in_log(struct es_replica *r, const struct fmt_mark *m) {
     struct es_replica_frame f;
-    struct fmt_mark m;
-    if (!es_head_valid(db) || !es_mark_find(db->head->committed_mark, es_head_committed(db), &m))
-        return 0;
-    return es_replica_look(r, m.index, &f) && f.mark.checksum == m.checksum ? m.index : 0;
+    return es_replica_look(r, m->index, &f) && f.mark.checksum == m->checksum;
 }
 
 static int load(struct es_replica *r, struct esdb_error *err) {
     esdb *db = r->db;
+    const struct fmt_mark published = find_published(db); /* first, because a rebuild of the head page forgets it */
     int rc = es_tail_load(db, &r->tail, err);
     if (rc == 0)
         rc = es_replica_sync_all(r, err);
@@ -241,9 +245,8 @@ static int load(struct es_replica *r, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     r->ring_first = first <= last ? first : 0;
-    uint64_t published = find_published(r);
-    if (published > r->committed)
-        r->committed = published;
+    if (published.index > r->committed && is_in_log(r, &published))
+        r->committed = published.index;
     if (r->committed > last)
         return es_fail(err, ESDB_ECORRUPT, "%s: frames up to %llu were committed, but the log ends at frame %llu",
                        db->path, (unsigned long long)r->committed, (unsigned long long)last);
@@ -526,7 +529,7 @@ static int cut_to(struct es_replica *r, const struct fmt_mark *m, struct esdb_er
     if (rc < 0)
         return es_poison(db, "truncating uncommitted frames", rc, err);
     remove_indexes(db, m->segment);
-    return es_head_renew(db, m, r->committed, false, err);
+    return es_head_renew(db, m, r->committed, false, ES_NEW_GENERATION, err);
 }
 
 /* Discards what this handle has cached about removed frames. */

@@ -189,7 +189,7 @@ static int replace_begun(struct es_replica *r, const struct es_fetched_part *p, 
     if (rc == 0)
         rc = rename_into_log(db, p->segment, err);
     if (rc == 0)
-        rc = es_head_renew(db, &p->end, visible, false, err);
+        rc = es_head_renew(db, &p->end, visible, false, ES_NEW_GENERATION, err);
     es_unlock_sync(db);
     return rc;
 }

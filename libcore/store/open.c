@@ -21,6 +21,7 @@
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/mount_identity.h"
 
 /* New files get the directory's owner and group; its mode determines who else may read or write them. */
 int es_learn_owner(esdb *db, struct esdb_error *err) {
@@ -214,8 +215,10 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
         if (flags & ESDB_APPEND)
             rc = es_fail(err, ESDB_EUSAGE, "%s: cannot read the boot id (is /proc mounted?)", path);
     }
-    if (rc == 0)
+    if (rc == 0) {
+        db->mount = es_mount_identity(db->dir, db->device);
         rc = es_head_open(db, err);
+    }
     if (rc == 0)
         rc = es_seams_open(db, may_be_merged_copy(db), err);
     if (rc == 0 && es_copies_up(db->dir))

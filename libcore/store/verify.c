@@ -490,7 +490,8 @@ static int check_head(struct check *c) {
     if (state == ESDB_HEAD_BAD)
         return find(c, ESDB_FINDING_DERIVED, "head", 0, "is damaged (the next append rebuilds it)");
     if (state == ESDB_HEAD_STALE)
-        return find(c, ESDB_FINDING_NOTE, "head", 0, "is from another boot or location (the next append rebuilds it)");
+        return find(c, ESDB_FINDING_NOTE, "head", 0,
+                    "is from another boot, mount or location (the next append rebuilds it)");
     return 0;
 }
 

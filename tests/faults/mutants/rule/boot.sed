@@ -1,4 +1,4 @@
 # what: head of another boot is trusted
 # file: libcore/log/shared_head.c
 # row: power-loss many
-s/if \(memcmp\(h->boot_id, db->boot_id, sizeof h->boot_id\) != 0 \|\|/if (/
+s/return memcmp\(h->boot_id, db->boot_id, sizeof h->boot_id\) != 0 \|\|/return/
