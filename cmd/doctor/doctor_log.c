@@ -6,6 +6,7 @@
 
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/node_advice.h"
+#include "libcore/base/repeated_version.h"
 
 #define VERIFICATIONS_MAX 4
 
@@ -39,7 +40,10 @@ static void advise_standalone(const struct doctor *d, struct doctor_finding *f) 
 
 static void report_damage(struct doctor *d, const char *text) {
     struct doctor_finding f = {DOCTOR_DAMAGED, .text = text};
-    if (d->is_node)
+    if (strstr(text, ES_REPEATED_VERSION_ADVICE))
+        f.advice = "No event is lost, but a read of that stream omits some. No repair changes a version, so stop the "
+                   "writers, and copy the events to a new store as that guide describes.";
+    else if (d->is_node)
         advise_node(d, &f);
     else
         advise_standalone(d, &f);

@@ -10,6 +10,7 @@
 #include "format/system_streams.h"
 #include "format/text/json.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/repeated_version.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/files/damage_report.h"
 #include "libcore/files/lock_probe.h"
@@ -177,11 +178,13 @@ static int check_version(struct check *c, const char *path, uint64_t offset, con
         return -ENOMEM;
     int rc = 0;
     bool gap = e->version > *next && (c->holes || c->r.damaged > 0); /* after damage, gaps are its consequence */
+    bool is_repeated = e->version < *next && c->r.damaged == 0;
     if (gap)
         rc = note_gap(c, offset, e, *next);
     else if (e->version != *next)
-        rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: found version %llu, expected %llu",
-                  (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version, (unsigned long long)*next);
+        rc = find(c, ESDB_FINDING_DAMAGE, path, offset, "%.*s: found version %llu, expected %llu%s",
+                  (int)e->stream_id.len, e->stream_id.at, (unsigned long long)e->version, (unsigned long long)*next,
+                  is_repeated ? ES_REPEATED_VERSION_ADVICE : "");
     *next = e->version + 1;
     return rc;
 }
