@@ -174,7 +174,9 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
         rc = esdb_cursor_wait(cursor, timeout_ms, err);
         wait_for_memory(db, cursor);
     } while (rc == ESDB_END);
-    return rc == 0 || (rc != ESDB_ENOTFOUND && go_on(t, db, cursor, rc, err));
+    if (rc < 0 && rc != ESDB_ENOTFOUND) /* waiting skips no damage, so it would only fail again */
+        t->status = cmd_report(rc, err);
+    return rc == 0;
 }
 
 /* Like esdb_cursor_next(), and prints the event. After a doubt that --strict refuses, the cursor file stays where this call began. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/filter/mistakes.h"
 #include "libcore/filter/native/logged_us.h"
@@ -485,6 +486,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             bool is_in_doubt = rc == 0 ? e.flags & FMT_EVENT_ERASED : c->flags & ESDB_WITH_ERASURES;
             int removed = check_since_opening(c, is_in_doubt || may_lack_beginning(c), err);
             rc = removed < 0 ? removed : rc;
+        } else if (c->state != SCAN) {
+            c->damage_skipped++;
         }
         if (rc == ESDB_EINCOMPLETE)
             return pass_gap(c, err);
@@ -573,6 +576,24 @@ static int next_visible(struct esdb_cursor *c, struct esdb_event *out, struct es
     }
 }
 
+/* Callers read on after ESDB_ECORRUPT, so a cursor returns that twice in a row only if it has moved in between. Some damage
+ * cannot be skipped, as when all files of the log are gone. The texts cannot tell, since several events may share one. */
+static int stop_if_stuck(struct esdb_cursor *c, struct esdb_error *err) {
+    const struct es_scan *s = &c->scan;
+    const uint64_t place[] = {c->state,      c->explain.events_read, c->damage_skipped, s->segments, s->seg != NULL,
+                              s->walk.index, s->walk.offset,         s->told_damage,    s->told_lost};
+    const uint64_t before = c->damage_place;
+    c->damage_place = fmt_checksum(place, sizeof place);
+    if (c->damage_place != before)
+        return ESDB_ECORRUPT;
+    if (err && err->code == ESDB_ECORRUPT)
+        *err = (struct esdb_error){0};
+    return es_fail(
+        err, ESDB_EUNAVAILABLE,
+        "%s: cannot be read any further; read it again if it was replaced meanwhile, or else run esdb-verify",
+        c->db->path);
+}
+
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
@@ -583,6 +604,10 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     c->stepped = c->late_ms = 0;
     if (rc == 0)
         rc = next_visible(c, out, err);
+    if (rc == ESDB_ECORRUPT && !c->upcaster) /* `stored` answers for itself */
+        rc = stop_if_stuck(c, err);
+    else
+        c->damage_place = 0;
     if (rc < 0)
         c->failure = rc;
     if (rc == ESDB_END) {
