@@ -54,7 +54,7 @@ struct foreign {
 
 static int refuse_foreign(void *context, const char *name) {
     const struct foreign *f = context;
-    if (es_is_restored_file(f->folder, name))
+    if (es_is_restored_file(f->folder, name) || es_is_deleted_file(name))
         return 0;
     return es_fail(f->b->err, ESDB_EUSAGE, "%s: holds '%s%s%s', which is not part of a backup and would be lost",
                    f->b->place.path, f->folder, f->folder[0] ? "/" : "", name);

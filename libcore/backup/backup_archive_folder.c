@@ -8,6 +8,7 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/backup/backup_archives.h"
+#include "libcore/files/new_directory.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
@@ -24,6 +25,8 @@ static int visit(void *context, const char *name) {
     struct walk w = *(const struct walk *)context;
     char path[FMT_ARCHIVE_KEY_ROOM];
     struct stat st;
+    if (es_is_deleted_file(name))
+        return 0;
     if ((size_t)snprintf(path, sizeof path, "%s%s%s", w.path, w.path[0] ? "/" : "", name) >= sizeof path)
         return -ENAMETOOLONG;
     w.path = path;

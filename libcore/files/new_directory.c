@@ -5,12 +5,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "libcore/os/calls.h"
 
 #define ABOVE_MAX 256u      /* directories above that are looked at */
 #define SUBVOLUME_INODE 256 /* of the root of every btrfs subvolume */
+#define ASIDE_MAX 9999u     /* four digits make a name no longer than next_name */
+
+static bool is_on_share(const struct es_new_directory *n) {
+    const enum es_fs fs = es_fs_of(n->parent);
+    return fs == ES_FS_NETWORK || fs == ES_FS_FUSE;
+}
 
 /* ---- removing ---- */
+
+static bool is_numbered(const char *name, const char *prefix) {
+    if (!fmt_begins(name, prefix))
+        return false;
+    const char *number = name + strlen(prefix);
+    return number[0] && !number[strspn(number, "0123456789abcdef")];
+}
+
+bool es_is_deleted_file(const char *name) {
+    return is_numbered(name, ".nfs") || is_numbered(name, ".fuse_hidden");
+}
 
 struct removal {
     const struct es_new_directory *n;
@@ -20,6 +38,10 @@ struct removal {
 
 static int remove_entry(void *context, const char *name) {
     const struct removal *r = context;
+    if (es_is_deleted_file(name)) {
+        (void)es_unlinkat(r->dir, name); /* a host that has crashed would leave it for ever */
+        return 0;
+    }
     if (!r->n->is_own(r->folder, name))
         return -ENOTEMPTY;
     int rc = es_unlinkat(r->dir, name);
@@ -30,13 +52,48 @@ static int remove_entry(void *context, const char *name) {
         return inside.dir;
     rc = es_list_all(inside.dir, ".", remove_entry, &inside);
     es_close(&inside.dir);
-    return rc < 0 ? rc : es_rmdirat(r->dir, name);
+    if (rc < 0)
+        return rc;
+    rc = es_rmdirat(r->dir, name);
+    return rc == -ENOTEMPTY ? 0 : rc;
 }
 
-/* -ENOTEMPTY: something in it is not esdb's, and stays. */
+/* Deleted files that are still open may stay, with their folders. -ENOTEMPTY: something in it is not esdb's, and stays. */
 static int empty(const struct es_new_directory *n, int dir) {
     struct removal r = {n, dir, ""};
     return es_list_all(dir, ".", remove_entry, &r);
+}
+
+static void name_aside(const struct es_new_directory *n, unsigned number, char out[NAME_MAX + 1]) {
+    snprintf(out, NAME_MAX + 1, ".%.*s.esdb-%04u", (int)(NAME_MAX + 1 - sizeof "..esdb-0001"), n->name,
+             number % (ASIDE_MAX + 1));
+}
+
+/* Frees the name of a directory after empty(). NFS neither removes nor moves a deleted file that is open, but it does
+ * rename the directory around it. */
+static int remove_or_set_aside(const struct es_new_directory *n, const char *name) {
+    char aside[NAME_MAX + 1];
+    const int rc = es_rmdirat(n->parent, name);
+    for (unsigned number = 1; rc == -ENOTEMPTY && number <= ASIDE_MAX; number++) {
+        name_aside(n, number, aside);
+        if (es_fstatat(n->parent, aside, &(struct stat){0}) == -ENOENT)
+            return es_renameat(n->parent, name, aside);
+    }
+    return rc;
+}
+
+static int remove_if_set_aside(void *context, const char *name) {
+    const struct es_new_directory *n = context;
+    char aside[NAME_MAX + 1];
+    const char *dash = strrchr(name, '-');
+    if (!dash)
+        return 0;
+    name_aside(n, (unsigned)strtoul(dash + 1, NULL, 10), aside);
+    int dir = strcmp(name, aside) == 0 ? es_opendirat(n->parent, name) : -1;
+    if (dir >= 0 && empty(n, dir) == 0)
+        (void)es_rmdirat(n->parent, name);
+    es_close(&dir);
+    return 0;
 }
 
 static int remove_whole(const struct es_new_directory *n, const char *name) {
@@ -45,7 +102,7 @@ static int remove_whole(const struct es_new_directory *n, const char *name) {
         return dir == -ENOENT ? 0 : dir;
     int rc = empty(n, dir);
     es_close(&dir);
-    return rc < 0 ? rc : es_rmdirat(n->parent, name);
+    return rc < 0 ? rc : remove_or_set_aside(n, name);
 }
 
 /* ---- beginning ---- */
@@ -114,7 +171,10 @@ static int refuse_foreign(const struct es_new_directory *n, int dir, const char 
         return es_fail(err, rc, "%s", n->path);
     if (!(above.st_mode & S_IWOTH) || st.st_uid == es_uid() || st.st_uid == n->owner)
         return 0;
-    return es_fail(err, ESDB_EDENIED, "%s: '%s' belongs to another user, in a world-writable directory", n->path, name);
+    const char *advice = "; if the share gives all new files to that user, create a directory on it with 'mkdir -m "
+                         "700' and use a path inside that";
+    return es_fail(err, ESDB_EDENIED, "%s: '%s' belongs to another user, in a world-writable directory%s", n->path,
+                   name, is_on_share(n) ? advice : "");
 }
 
 static bool same_directory(int parent, const char *name, int fd) {
@@ -129,8 +189,7 @@ static int fail_busy(const struct es_new_directory *n, struct esdb_error *err) {
 /* A process that dies just after its commit leaves the lock file. Only a directory that is written again and again has a
  * next run to remove it, so others do without one on a local disk. */
 static int lock_names(struct es_new_directory *n, bool is_recurring, struct esdb_error *err) {
-    const enum es_fs fs = es_fs_of(n->parent);
-    if (!is_recurring && fs != ES_FS_NETWORK && fs != ES_FS_FUSE)
+    if (!is_recurring && !is_on_share(n))
         return 0;
     const int rc = es_lock_file_take(&n->lock, n->parent, n->lock_name, n->path);
     if (rc == -EAGAIN)
@@ -144,6 +203,7 @@ static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
         int rc = es_mkdirat(n->parent, n->new_name, 0700);
         if (rc < 0 && rc != -EEXIST)
             return es_fail(err, rc, "%s", n->path);
+        const bool is_new = rc == 0;
         n->dir = es_opendirat(n->parent, n->new_name);
         if (n->dir == -ENOENT)
             continue;
@@ -155,6 +215,8 @@ static int lock_temporary(struct es_new_directory *n, struct esdb_error *err) {
             return es_fail(err, n->dir, "%s", n->temporary);
         if ((rc = refuse_foreign(n, n->dir, n->new_name, err)) < 0) {
             es_close(&n->dir);
+            if (is_new)
+                (void)es_rmdirat(n->parent, n->new_name);
             return rc;
         }
         rc = es_lock_directory(n->dir);
@@ -178,6 +240,22 @@ static void make_private(const struct es_new_directory *n) {
         (void)es_set_owner(n->dir, 0, (gid_t)-1);
     if (st.st_mode & 0077)
         (void)es_set_mode(n->dir, 0700);
+}
+
+static int found_one(void *context, const char *name) {
+    (void)context;
+    (void)name;
+    return 1;
+}
+
+/* Removes what a process that died has left, and begins with another directory if some of that is still open. */
+static int clear_temporary(struct es_new_directory *n, struct esdb_error *err) {
+    int rc = empty(n, n->dir);
+    if (rc < 0 || !is_on_share(n) || (rc = es_list_all(n->dir, ".", found_one, NULL)) <= 0)
+        return rc;
+    rc = remove_or_set_aside(n, n->new_name);
+    es_close(&n->dir);
+    return rc < 0 ? rc : lock_temporary(n, err);
 }
 
 /* The whole directory at next_name, locked by the caller, takes the place of what is left of the one before. */
@@ -217,8 +295,10 @@ static int begin(struct es_new_directory *n, const char *path, uid_t owner, es_i
     if (rc < 0)
         return rc;
     make_private(n);
+    if (is_on_share(n))
+        (void)es_list_all(n->parent, ".", remove_if_set_aside, n);
     const char *left = n->new_name;
-    rc = empty(n, n->dir);
+    rc = clear_temporary(n, err);
     if (rc == 0) {
         left = n->name;
         rc = take_over_left(n);
@@ -246,12 +326,6 @@ int es_new_directory_begin(struct es_new_directory *n, const char *path, uid_t o
 int es_new_directory_begin_recurring(struct es_new_directory *n, const char *path, uid_t owner, es_is_own *is_own,
                                      struct esdb_error *err) {
     return begin(n, path, owner, is_own, true, err);
-}
-
-static int found_one(void *context, const char *name) {
-    (void)context;
-    (void)name;
-    return 1;
 }
 
 static bool is_subvolume(int dir) {
@@ -356,10 +430,8 @@ int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esd
         rc = es_lock_directory(before); /* it takes the temporary name, which others may want */
     if (rc == 0)
         rc = put_in_place(n, replace);
-    if (rc == 0 && before >= 0 && es_fsync(n->parent) == 0 && empty(n, before) == 0) { /* else the next run does it */
-        es_rmdirat(n->parent, n->new_name);
-        es_rmdirat(n->parent, n->old_name);
-    }
+    if (rc == 0 && before >= 0 && es_fsync(n->parent) == 0 && empty(n, before) == 0) /* else the next run does it */
+        remove_or_set_aside(n, same_directory(n->parent, n->new_name, before) ? n->new_name : n->old_name);
     es_close(&before);
     if (rc == -ENOTEMPTY || rc == -EEXIST || rc == -ENOTDIR)
         return es_fail(err, ESDB_EUSAGE, "%s: was created by another process in the meantime", n->path);
@@ -373,6 +445,6 @@ int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esd
 
 void es_new_directory_abort(struct es_new_directory *n) {
     if (n->dir >= 0 && same_directory(n->parent, n->new_name, n->dir) && empty(n, n->dir) == 0)
-        es_rmdirat(n->parent, n->new_name);
+        remove_or_set_aside(n, n->new_name);
     release(n);
 }

@@ -7,6 +7,8 @@
  *   .NAME.esdb-old   for a moment, the one before, where a file system cannot exchange names
  *   .NAME.esdb-next  for a moment, the new one, while the one before is removed: a directory of a lower layer of overlayfs
  *                    cannot be renamed. Until NAME is there again, readers find a part of it, or nothing
+ *   .NAME.esdb-0001  and so on: a directory in which only deleted files are left that somebody still has open. It is
+ *                    out of the way there, and the first run after they are closed removes it
  */
 #ifndef ES_FILES_NEW_DIRECTORY_H
 #define ES_FILES_NEW_DIRECTORY_H
@@ -21,6 +23,9 @@
 /* Returns whether esdb creates files of that name in such a directory. `folder`: "" for the directory itself. Nothing else
  * is removed. */
 typedef bool es_is_own(const char *folder, const char *name);
+
+/* Returns whether this is a name under which NFS or FUSE keeps a deleted file for as long as it is open. */
+bool es_is_deleted_file(const char *name);
 
 struct es_new_directory {
     const char *path;  /* of the place, as given; borrowed */

@@ -33,9 +33,15 @@ int es_archive_check_directory(const esdb *db, const char *directory, struct esd
     if (fd < 0)
         return es_fail(err, fd, "%s", directory);
     const int rc = es_fstat(fd, &st);
+    const enum es_fs fs = es_fs_of(fd);
     es_close(&fd);
     if (rc < 0)
         return es_fail(err, rc, "%s", directory);
+    if (st.st_uid != db->uid && (fs == ES_FS_NETWORK || fs == ES_FS_FUSE))
+        return es_fail(err, ESDB_EDENIED,
+                       "%s: does not belong to the store's owner; give it to user %u with chown on the server, and if "
+                       "the share squashes that user, export it with anonuid=%u",
+                       directory, (unsigned)db->uid, (unsigned)db->uid);
     if (st.st_uid != db->uid)
         return es_fail(err, ESDB_EDENIED,
                        "%s: does not belong to the store's owner; mount its disk, or give it to user %u with chown",
