@@ -16,7 +16,7 @@ static uint64_t room_of(int fd) {
     struct statfs fs;
     if (fd < 0 || es_os.fstatfs(fd, &fs) != 0)
         return 0;
-    return (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize;
+    return (uint64_t)fs.f_bavail * (uint64_t)fs.f_frsize;
 }
 
 static bool is_fit_for_drafts(int dir) {

@@ -394,7 +394,7 @@ int es_claim_pages(void *map, size_t len) {
 int es_claim_pages_if_scarce(int fd, void *map, size_t len) {
     const uint64_t margin = 256u << 20; /* btrfs only estimates its free space, and others write too */
     struct statfs st;
-    if (es_os.fstatfs(fd, &st) < 0 || !is_btrfs(&st) || st.f_bavail * (uint64_t)st.f_bsize > len + margin)
+    if (es_os.fstatfs(fd, &st) < 0 || !is_btrfs(&st) || st.f_bavail * (uint64_t)st.f_frsize > len + margin)
         return 0;
     return es_claim_pages(map, len);
 }

@@ -202,9 +202,9 @@ static int check_room(const esdb *db, uint64_t size, struct esdb_error *err) {
     es_close(&folder);
     if (!is_known)
         return 0;
-    const uint64_t share = (uint64_t)fs.f_blocks * (uint64_t)fs.f_bsize / SPARE_SHARE;
+    const uint64_t share = (uint64_t)fs.f_blocks * (uint64_t)fs.f_frsize / SPARE_SHARE;
     const uint64_t needed = size + (share < SPARE_BYTES ? share : SPARE_BYTES);
-    const uint64_t available = (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize;
+    const uint64_t available = (uint64_t)fs.f_bavail * (uint64_t)fs.f_frsize;
     if (available >= needed)
         return 0;
     return es_fail(err, -ENOSPC,

@@ -1,4 +1,4 @@
-/* Which file systems allow appends, tested with faked fstatfs results. */
+/* Which file systems allow appends, and how much room they have, tested with faked fstatfs results. */
 #include "tests/unit/store_fixture.h"
 
 #include <sys/statvfs.h>
@@ -9,7 +9,8 @@ static int (*real_fstatfs)(int fd, struct statfs *out);
 
 static int pretend(int fd, struct statfs *out) {
     (void)fd;
-    *out = (struct statfs){.f_type = type, .f_flags = flags};
+    *out = (struct statfs){
+        .f_type = type, .f_flags = flags, .f_bsize = 1 << 20, .f_frsize = 4096, .f_blocks = 1000, .f_bavail = 10};
     return 0;
 }
 
@@ -63,7 +64,18 @@ static void what_cannot_lock_across_hosts_is_only_read(void **state) {
     }
 }
 
+/* On virtiofs, for example, the preferred size of a transfer is much larger than the unit in which blocks are counted. */
+static void free_space_is_counted_in_fragments(void **state) {
+    (void)state;
+    real_fstatfs = es_os.fstatfs;
+    es_os.fstatfs = pretend;
+    const uint64_t available = es_disk_available(0);
+    es_os.fstatfs = real_fstatfs;
+    assert_int_equal(available, 10 * 4096);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_cannot_lock_across_hosts_is_only_read)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(what_cannot_lock_across_hosts_is_only_read),
+                                       cmocka_unit_test(free_space_is_counted_in_fragments)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
