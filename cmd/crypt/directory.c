@@ -24,6 +24,7 @@
 #include "format/text/hex.h"
 #include "libcore/files/lock_file.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 
 #define ROOT "root-1" /* another format would have another name */
@@ -152,9 +153,10 @@ static int create_file(int folder, const char *name) {
     const char *path = path_of(folder == dir.live ? "live" : "destroyed", name);
     must(es_fstat(folder, &st), path);
     int fd = must(es_openat(folder, name, O_WRONLY | O_CREAT | O_EXCL, 0600), path);
-    must(es_set_mode(fd, st.st_mode & 0660), path);
+    mode_t mode = st.st_mode & 0660;
     if (es_uid() == 0)
-        must(es_set_owner(fd, st.st_uid, st.st_gid), path);
+        must(es_hand_over(fd, &st, &mode), path);
+    must(es_set_mode(fd, mode), path);
     return fd;
 }
 

@@ -14,7 +14,8 @@ static void adopt(const esdb *db, int fd, mode_t mode) {
     struct stat st;
     bool foreign = false;
     if (es_fstat(fd, &st) == 0 && (st.st_uid != db->uid || st.st_gid != db->gid))
-        foreign = es_set_owner(fd, es_uid() == 0 ? db->uid : (uid_t)-1, db->gid) < 0 && st.st_gid != db->gid;
+        foreign = es_set_owner(fd, es_uid() == 0 ? db->uid : (uid_t)-1, db->gid) < 0 &&
+                  (es_fstat(fd, &st) < 0 || st.st_gid != db->gid);
     es_set_mode(fd, foreign ? mode & ~(mode_t)0070 : mode); /* regardless of the umask; no rights for a foreign group */
 }
 

@@ -11,6 +11,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 #include "libcore/os/replace.h"
 
 /* ---- reading ---- */
@@ -91,7 +92,7 @@ static int give_to_owner(int dir, int fd, mode_t mode) {
     struct stat st;
     int rc = es_fstat(dir, &st);
     if (rc == 0 && es_uid() == 0 && (st.st_uid != 0 || st.st_gid != 0))
-        rc = es_set_owner(fd, st.st_uid, st.st_gid);
+        rc = es_hand_over(fd, &st, &mode);
     else if (rc == 0 && st.st_mode & S_IWGRP && !(st.st_mode & S_ISGID))
         (void)es_set_owner(fd, (uid_t)-1, st.st_gid); /* the other members of the group must be able to read it */
     return rc == 0 ? es_set_mode(fd, mode) : rc;

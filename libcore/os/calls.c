@@ -341,7 +341,12 @@ bool es_is_mount_point(int dir, const char *name) {
 }
 
 int es_set_owner(int fd, uid_t uid, gid_t gid) {
-    return result(fchown(fd, uid, gid));
+    int rc = result(fchown(fd, uid, gid));
+    if (rc == -EINVAL) { /* the user namespace does not map one of them, which must not cost the file the other */
+        (void)!fchown(fd, (uid_t)-1, gid);
+        (void)!fchown(fd, uid, (gid_t)-1);
+    }
+    return rc;
 }
 
 int es_set_mode(int fd, mode_t mode) {
@@ -402,7 +407,7 @@ int es_claim_pages_if_scarce(int fd, void *map, size_t len) {
 uint64_t es_disk_available(int fd) {
     struct statfs fs;
     bool known = es_os.fstatfs(fd, &fs) == 0 && fs.f_blocks > 0;
-    return known ? (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize : UINT64_MAX;
+    return known ? (uint64_t)fs.f_bavail * (uint64_t)fs.f_frsize : UINT64_MAX;
 }
 
 bool es_copies_up(int fd) {

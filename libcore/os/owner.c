@@ -20,9 +20,10 @@ int es_own_like(int fd, const char *model) {
         return rc;
     if (own.st_nlink > 1)
         return -EMLINK;
-    rc = es_set_owner(fd, wanted.st_uid, wanted.st_gid);
+    mode_t mode = wanted.st_mode & 0666;
+    rc = es_hand_over(fd, &wanted, &mode);
     if (rc == 0)
-        rc = es_set_mode(fd, wanted.st_mode & 0666);
+        rc = es_set_mode(fd, mode);
     return is_refusal(rc) ? 0 : rc;
 }
 
@@ -106,12 +107,25 @@ static mode_t for_foreign_group(mode_t mode) {
     return (mode & 0707) | (mode & 07) << 3;
 }
 
+int es_hand_over(int fd, const struct stat *model, mode_t *mode) {
+    struct stat own;
+    int rc = es_set_owner(fd, model->st_uid, model->st_gid);
+    if (rc != -EINVAL || es_fstat(fd, &own) < 0)
+        return rc;
+    if (own.st_gid == model->st_gid)
+        return 0;
+    if (own.st_uid != model->st_uid)
+        return rc;
+    *mode = for_foreign_group(*mode);
+    return 0;
+}
+
 int es_own_directory_like(int dir, const struct stat *model) {
     struct stat own;
     mode_t mode = model->st_mode & 07777;
     int rc = es_fstat(dir, &own);
     if (rc == 0 && es_uid() == 0)
-        rc = es_set_owner(dir, model->st_uid, model->st_gid);
+        rc = es_hand_over(dir, model, &mode);
     else if (rc == 0 && own.st_gid != model->st_gid && es_set_owner(dir, (uid_t)-1, model->st_gid) < 0)
         mode = for_foreign_group(mode);
     return rc == 0 ? es_set_directory_mode(dir, mode | 0700) : rc;

@@ -9,6 +9,10 @@
  * the model is absent, is a symbolic link, or has the same owner and group already. */
 int es_own_like(int fd, const char *model);
 
+/* For root: gives a new file the owner and group of the model. In a container that maps only one of the two, that one is
+ * enough. *mode is the mode that the caller is going to set; another group than the model's gets the rights of others. */
+int es_hand_over(int fd, const struct stat *model, mode_t *mode);
+
 struct es_owner {
     uid_t uid;
     gid_t gid;

@@ -249,9 +249,14 @@ static int set_permissions(const struct rd_clients *c, struct esdb_error *err) {
     struct stat st;
     if (stat(c->host->store, &st) < 0)
         return es_fail(err, -errno, "%s", c->host->store);
-    if (geteuid() == 0 && lchown(c->path, st.st_uid, st.st_gid) < 0)
-        return es_fail(err, -errno, "%s", c->path);
-    if (chmod(c->path, 0600 | (st.st_mode & 0020 ? 0060 : 0)) < 0)
+    bool is_shared = st.st_mode & S_IWGRP;
+    if (geteuid() == 0 && lchown(c->path, st.st_uid, st.st_gid) < 0) {
+        if (errno != EINVAL || lchown(c->path, st.st_uid, (gid_t)-1) < 0)
+            return es_fail(err, -errno, "%s", c->path);
+        if (!(st.st_mode & S_ISGID)) /* a group that the container does not map can only be inherited */
+            is_shared = false;
+    }
+    if (chmod(c->path, is_shared ? 0660 : 0600) < 0)
         return es_fail(err, -errno, "%s", c->path);
     return 0;
 }

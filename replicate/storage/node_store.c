@@ -76,12 +76,13 @@ static int draw(uint64_t max, uint64_t *out, struct esdb_error *err) {
 }
 
 int rd_make_directory_like(const char *path, const struct stat *was) {
+    mode_t mode = was->st_mode & 07777;
     int rc = es_mkdir(path, 0700), dir = rc < 0 ? rc : es_open_directory(path);
     rc = dir;
     if (dir >= 0)
-        rc = es_uid() == 0 ? es_set_owner(dir, was->st_uid, was->st_gid) : 0;
+        rc = es_uid() == 0 ? es_hand_over(dir, was, &mode) : 0;
     if (rc == 0)
-        rc = es_set_directory_mode(dir, was->st_mode & 07777);
+        rc = es_set_directory_mode(dir, mode);
     es_close(&dir);
     return rc;
 }
