@@ -10,6 +10,7 @@
 #include "cmd/process/served.h"
 #include "cmd/stat/stat_sample.h"
 #include "libcore/base/prometheus.h"
+#include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
 
 /* ---- the destination ---- */
@@ -17,16 +18,19 @@
 /* The temporary name does not end in .prom, so that node_exporter never reads half a file. */
 static int replace_file(const char *path, const char *at, size_t len) {
     char temporary[PATH_MAX + 32];
+    unsigned chance; /* processes in different containers can have the same id */
     struct stat st;
 
     if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
         cmd_message("%s: not a regular file", path);
         return 2;
     }
-    snprintf(temporary, sizeof temporary, "%s.%ld.tmp", path, (long)getpid());
-    unlink(temporary); /* left by a process that had this id */
-    int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    int rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, (struct esdb_text){at, len}, 0);
+    int rc = es_random(&chance, sizeof chance);
+    if (rc == 0) {
+        snprintf(temporary, sizeof temporary, "%s.%08x.tmp", path, chance);
+        int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        rc = fd < 0 ? -errno : es_replace_by_text(fd, temporary, path, (struct esdb_text){at, len}, 0);
+    }
     if (rc < 0)
         cmd_message("%s: %s", path, strerror(-rc));
     return esdb_exit_status(rc);

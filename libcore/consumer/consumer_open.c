@@ -1,7 +1,6 @@
 /* consumer_open.c: finds or creates the requested subscription, and becomes its holder. See consumer.h. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "libcore/consumer/consumer.h"
 #include "libcore/observe/spans.h"
@@ -114,8 +113,7 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
 static bool is_held(struct es_consumer *c) {
     struct esdb_subscription_info info;
 
-    return !c->db->settings.replicated ||
-           (esdb_subscription_info(c->sub, &info, NULL) == 0 && info.held && info.pid != (uint64_t)getpid());
+    return !c->db->settings.replicated || (esdb_subscription_info(c->sub, &info, NULL) == 0 && info.held);
 }
 
 static int hold(struct es_consumer *c) {
