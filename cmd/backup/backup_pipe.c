@@ -138,8 +138,7 @@ static const char *volatile unfinished; /* the temporary file, while it is this 
 static void remove_and_end(int number) {
     if (unfinished)
         unlink(unfinished);
-    signal(number, SIG_DFL);
-    raise(number);
+    cmd_end_at_once(number);
 }
 
 static void remove_on_signal(const char *temporary) {

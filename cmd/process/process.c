@@ -43,17 +43,29 @@ void cmd_catch_signals(void) {
     sigaction(SIGTERM, &action, NULL);
 }
 
-void cmd_end_by_signal(int number) {
+void cmd_end_at_once(int number) {
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t set;
 
-    esdb_telemetry_flush();
     sigaction(number, &action, NULL);
     sigemptyset(&set);
     sigaddset(&set, number);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
     kill(getpid(), number);
-    _exit(ES_EXIT_SYSTEM);
+    _exit(128 + number); /* process 1 survives that, and exits with the status that a shell would report */
+}
+
+void cmd_end_by_signal(int number) {
+    esdb_telemetry_flush();
+    cmd_end_at_once(number);
+}
+
+/* The kernel discards a signal for process 1 of a container unless that process has a handler for it. */
+static void obey_as_process_1(int number) {
+    struct sigaction inherited;
+
+    if (sigaction(number, NULL, &inherited) == 0 && inherited.sa_handler == SIG_DFL)
+        sigaction(number, &(struct sigaction){.sa_handler = cmd_end_at_once}, NULL);
 }
 
 /* Opens descriptors 0, 1 and 2 if they are closed. Otherwise, a file of the store could get one of them, and messages
@@ -72,6 +84,10 @@ static void on_notice(void *context, const char *text) {
 void cmd_process_begin(const char *name) {
     struct sigaction bus = {.sa_handler = on_bus}, ignore = {.sa_handler = SIG_IGN};
 
+    if (getpid() == 1) {
+        obey_as_process_1(SIGTERM);
+        obey_as_process_1(SIGINT);
+    }
     fill_descriptors();
     tool_name = name;
     snprintf(prefix, sizeof prefix, "%s: ", name);

@@ -18,7 +18,8 @@
 #include "libcore/esdb.h"
 #include "libcore/os/clock.h"
 
-/* Opens descriptors 0 to 2 if they are closed, reports SIGBUS, and ignores SIGXFSZ. The name must remain valid. */
+/* Opens descriptors 0 to 2 if they are closed, reports SIGBUS, and ignores SIGXFSZ. Lets SIGINT and SIGTERM end
+ * process 1 like any other. The name must remain valid. */
 void cmd_process_begin(const char *tool_name);
 const char *cmd_tool_name(void);
 
@@ -65,8 +66,12 @@ struct esdb_text cmd_buffer_text(const struct es_buffer *b);
 void cmd_catch_signals(void);
 extern volatile sig_atomic_t cmd_stopped; /* the signal's number */
 
-/* Ends the process as if it had not caught the signal, so that its parent learns which one it was. */
+/* Ends the process as if it had not caught the signal, so that its parent learns which one it was. Process 1
+ * cannot end that way, and exits with 128 plus the number. */
 void cmd_end_by_signal(int number) __attribute__((noreturn));
+
+/* The same for a signal handler: it does not send the remaining telemetry. */
+void cmd_end_at_once(int number) __attribute__((noreturn));
 
 /* Parses all of `text` as decimal digits. False: other characters, or an overflow. */
 static inline bool cmd_parse_number(const char *text, uint64_t *out) {
