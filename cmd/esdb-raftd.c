@@ -153,6 +153,8 @@ static int load(const struct request *r, const struct rd_invitation *invitation,
         status = check_invited(r, invitation, config);
     if (status != 0)
         return status;
+    if (rc == 0 && !r->check && rd_key_restore_mode(config->key_file))
+        cmd_message("%s: its group could read this secret key; its mode is now 600 again", config->key_file);
     if (rc == 0 && (invitation || (config->join_secret_file[0] && !r->check)) && !exists(config->key_file))
         rc = rd_key_create(config->key_file, id, &err);
     else if (rc == 0)

@@ -60,7 +60,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
-        # Otherwise each start would give the group access to the node's key, which esdb-raftd refuses.
+        # Otherwise each start would visit every file, and open the node's key to the group until esdb-raftd closes it again.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       affinity:

@@ -120,4 +120,9 @@ int rd_key_create(const char *file, struct rd_identity *out, struct esdb_error *
  * rd_identity_release. */
 int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err);
 
+/* For fsGroup, the kubelet lets the pod's group read and write everything on a volume. Sets the key's mode back to 0600, and
+ * returns true, if the process owns it, its mode is 0660, and its group is one of the process's and may read and write the
+ * directory too. Such a group could replace the key anyway. */
+bool rd_key_restore_mode(const char *file);
+
 #endif

@@ -1,6 +1,9 @@
 /* node_key.c: keys as text, and the file with a node's secret key. */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -73,6 +76,27 @@ static bool parse_key_file(char text[KEY_FILE_SIZE], unsigned char seed[crypto_s
         return false;
     text[KEY_FILE_SIZE - 1] = '\0';
     return rd_key_parse(text + sizeof key_title - 1, seed);
+}
+
+static bool was_widened_with_volume(const char *file, const struct stat *key) {
+    char path[PATH_MAX];
+    struct stat directory;
+    if (key->st_mode != (S_IFREG | 0660) || key->st_uid != geteuid())
+        return false;
+    if (key->st_gid != getegid() && !group_member(key->st_gid))
+        return false;
+    snprintf(path, sizeof path, "%s", file);
+    return stat(dirname(path), &directory) == 0 && directory.st_gid == key->st_gid &&
+           (directory.st_mode & (S_IRGRP | S_IWGRP)) == (S_IRGRP | S_IWGRP);
+}
+
+bool rd_key_restore_mode(const char *file) {
+    struct stat st;
+    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+    bool is_restored =
+        fd >= 0 && es_fstat(fd, &st) == 0 && was_widened_with_volume(file, &st) && es_set_mode(fd, 0600) == 0;
+    es_close(&fd);
+    return is_restored;
 }
 
 int rd_key_load(const char *file, struct rd_identity *out, struct esdb_error *err) {
