@@ -69,10 +69,8 @@ struct esdb_cursor {
     uint64_t stepped;        /* examined by this call */
     uint64_t late_ms;        /* when this call must end; 0: not set yet */
     uint64_t seen;           /* everything before this position was considered (forwards) */
-    uint64_t
-        damage_skipped; /* reports of a merge, a key scan or a backward scan, which all move on before they report */
-    uint64_t
-        damage_place; /* a checksum of where the last call has left the cursor, if it reported damage; otherwise 0 */
+    uint64_t damage_skipped; /* by merges, key scans and backward scans, which move on before they report it */
+    uint64_t damage_place;   /* if the last call reported damage, a checksum of where it ended; otherwise 0 */
     struct es_merge merge;
     const char *merge_key; /* the name of the index that the merge may use */
     struct es_key_scan keys;
