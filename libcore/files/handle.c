@@ -95,8 +95,12 @@ int es_make_folder(const esdb *db, const char *name, int *out) {
     if (fd < 0)
         return fd;
     if (rc == 0) { /* regardless of the umask */
-        es_set_owner(fd, es_uid() == 0 ? st.st_uid : (uid_t)-1, st.st_gid);
-        es_set_directory_mode(fd, st.st_mode & 07777);
+        mode_t mode = st.st_mode & 07777;
+        if (es_uid() == 0)
+            es_hand_over(fd, &st, &mode);
+        else
+            es_set_owner(fd, (uid_t)-1, st.st_gid);
+        es_set_directory_mode(fd, mode);
     }
     *out = fd;
     return 0;
