@@ -8,7 +8,7 @@
 
 enum es_option_flags {
     ES_NEWER = 1 << 0,      /* added later: an abbreviation that matches only one older option keeps its meaning */
-    ES_NEWEST = 1 << 11,    /* likewise, against those that are ES_NEWER too */
+    ES_SINCE_0_3 = 1 << 11, /* likewise, against those that are ES_NEWER too */
     ES_SINCE_0_4 = 1 << 14, /* likewise, against all options of version 0.3 */
     ES_SINCE_0_5 = 1 << 15, /* likewise, against all options of version 0.4 */
     ES_SINCE_1_0 = 1 << 16, /* likewise, against those that are ES_SINCE_0_5 too */

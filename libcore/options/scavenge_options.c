@@ -61,7 +61,7 @@ static const struct es_option steps[] = {
     {0, "compact-only", NULL, "only reclaim space, or compress: apply no policies, and keep every visible event",
      .flags = ES_BY_ADDRESS | ES_SINCE_0_5, .other_names = "--vacuum --gc"},
     {0, "upgrade", NULL, "let an old store merge small segments; esdb 0.3 and older can then no longer open it",
-     .flags = ES_NEWEST},
+     .flags = ES_SINCE_0_3},
     {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",
      .flags = ES_BY_ADDRESS | ES_SINCE_0_4},
     {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .flags = ES_BY_ADDRESS},

@@ -47,7 +47,7 @@ const struct es_option es_filter_options[] = {
      .rest_help = "require all tags"},
     /* Not a parameter, since HTTP clients reorder those: `match` has "$or". */
     {0, "union", NULL, "begin another set of --type, --tag and --all-tags; any set must match", ES_OPT_UNION,
-     .flags = ES_BY_ADDRESS | ES_NEWEST},
+     .flags = ES_BY_ADDRESS | ES_SINCE_0_3},
     {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them",
      .other_names = "--event-id --uuid"},
