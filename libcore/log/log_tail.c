@@ -187,7 +187,7 @@ static int load_mark(esdb *db, struct fmt_mark *m, struct esdb_error *err) {
     for (int tries = 0; tries < 2; tries++) {
         if (es_head_valid(db) && es_head_poisoned(db))
             return es_check_poison(db, err);
-        bool is_trusted = es_head_valid(db) && !(es_may_recover(db) && es_head_lacks_stamp(db));
+        bool is_trusted = es_head_valid(db) && !es_head_lacks_stamp(db);
         if (is_trusted && es_mark_find(db->head->appended_mark, es_head_appended(db), m))
             return 0;
         int rc = es_rebuild(db, err);

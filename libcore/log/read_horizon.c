@@ -135,6 +135,16 @@ static void confirm_after_remount(esdb *db, struct es_segment *seg, const struct
         db->confirmed_index = s->end.index;
 }
 
+/* Returns the newest frame that the scan, or a head page of another mount, shows to be committed. A daemon may still be using
+ * that page, and the frames lag behind it. */
+static uint64_t committed_on_node(esdb *db, const struct es_tail_scan *s) {
+    struct es_horizon by_head, in_log;
+    bool is_in_log = es_head_of_other_mount(db) && visible_by_head(db, &by_head, NULL) == 0 &&
+                     by_head.index > s->committed && walk_to(db, by_head.index, &in_log, NULL) == 0 &&
+                     in_log.checksum == by_head.checksum;
+    return is_in_log ? by_head.index : s->committed;
+}
+
 /* Determines the visible part without a valid head page. If head is absent, or of another boot or place, no process has
  * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged or of
  * another mount, a writer may be between writing and syncing: frames count once they are proven durable. */
@@ -166,7 +176,7 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
     if (damaged && !s.newer)
         *out = up_to_damage(&s, lost);
     else if (db->settings.replicated && !s.newer) /* frames that are durable here may not be committed */
-        return walk_to(db, es_known_committed(db, seg, s.committed, s.end.index), out, err);
+        return walk_to(db, es_known_committed(db, seg, committed_on_node(db, &s), s.end.index), out, err);
     else if (at_rest || s.newer || s.proof >= s.end.index || db->confirmed_index >= s.end.index)
         *out = up_to(&s.end);
     else
@@ -198,6 +208,11 @@ static void revive(esdb *db) {
     }
     db->flags = flags;
     db->lock_timeout_ms = timeout_ms;
+}
+
+void es_horizon_stamp_head(esdb *db) {
+    if (es_writable(db) && !db->settings.replicated && es_head_lacks_stamp(db))
+        revive(db);
 }
 
 int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error *err) {

@@ -41,4 +41,8 @@ int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err);
  * process to do that. ESDB_EUNAVAILABLE: they did not become durable in time. */
 int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err);
 
+/* For a new handle that can write: rebuilds a head page that does not name its mount, before a read relies on it. On a node,
+ * only the daemon can. */
+void es_horizon_stamp_head(esdb *db);
+
 #endif

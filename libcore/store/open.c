@@ -19,6 +19,7 @@
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
+#include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/mount_identity.h"
@@ -227,6 +228,7 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
         esdb_close(db);
         return rc;
     }
+    es_horizon_stamp_head(db);
     *out = db;
     return 0;
 }

@@ -1,9 +1,11 @@
 #!/usr/bin/env bats
 # A new mount has the effect of a new boot. The torture row "remounts" cuts volumes off at random moments.
 load ../lib/load
+load ../lib/cluster
 
 teardown() {
     exec 5>&-
+    cluster_stop
     wait
     ! mountpoint -q volume || umount volume
     [ -z "${LOOP:-}" ] || losetup -d "$LOOP"
@@ -118,6 +120,30 @@ recovers_on() {
     assert_equal "$(as_nobody esdb-read orders --count)" 3
     assert_equal "$(as_nobody esdb-read other --count)" 2
     run -3 esdb-append --expect 0 -t Late --no-data orders
+}
+
+@test "a reader that may write does not trust a head page without a stamp" {
+    store_on ext4
+    append_with_torn_index
+    dd if=/dev/zero of="$ESDB_STORE/head" bs=8 seek=96 count=3 conv=notrunc status=none
+    remount
+    assert_equal "$(esdb-read orders --count)" 3
+}
+
+@test "readers keep up with a daemon that has not noticed the new mount" {
+    store_on ext4
+    cluster_configure a
+    sed -i 's|^store: a$|store: volume/a|' a.yaml
+    start_node a --bootstrap
+    wait_for 30 healthy volume/a
+    kill_node a TERM
+    remount
+    unshare -m sh -c 'mount -t tmpfs none /sys/fs && exec esdb-raftd -c a.yaml' 2>>a.log 3>&- &
+    # shellcheck disable=SC2034,SC2154 # for cluster_stop
+    node_pid[a]=$!
+    wait_for 30 healthy volume/a
+    esdb-append -q -S volume/a -t Placed --no-data order
+    assert_equal "$(esdb-read -S volume/a --all --count)" 1
 }
 
 @test "a user who may only read is not shown the last append unless it can be synced" {
