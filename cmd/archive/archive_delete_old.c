@@ -11,6 +11,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/long_wait.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/index/time_search.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
 
@@ -217,6 +218,7 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
         run.status = cmd_archive_open_requested(db, r, ESDB_READ, &all);
     if (run.status != 0)
         return run.status;
+    es_warn_of_future_events(db, run.before_us);
     if (all && all->set) {
         expire_everywhere(&run, all);
     } else {

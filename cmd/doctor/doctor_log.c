@@ -6,7 +6,10 @@
 
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/node_advice.h"
+#include "libcore/base/printed_time.h"
 #include "libcore/base/repeated_version.h"
+#include "libcore/base/warning.h"
+#include "libcore/index/time_search.h"
 
 #define VERIFICATIONS_MAX 4
 
@@ -203,6 +206,14 @@ static void report_poison(struct doctor *d) {
     cmd_doctor_report(d, f);
 }
 
+static void report_future_time(struct doctor *d, enum doctor_state state) {
+    struct doctor_finding f = {state, .advice = "Check the clock. If it is right, see " ES_FUTURE_TIME_SECTION "."};
+    f.text = cmd_doctor_text("this machine's clock is %s behind the newest event",
+                             cmd_doctor_age((uint64_t)d->figures.stat.clock_behind_us));
+    cmd_doctor_report(d, f);
+    es_audience()->silenced |= ES_WARNING_BIT(ES_WARN_CLOCK); /* the check of retention would say it again */
+}
+
 static void report_notes(struct doctor *d) {
     const struct es_store_figures *f = &d->figures;
     if (f->quarantine_files > 0)
@@ -210,9 +221,8 @@ static void report_notes(struct doctor *d) {
                                            cmd_doctor_count(f->quarantine_files, "file")));
     if (f->stat.settings.durability == ESDB_NOT_DURABLE)
         cmd_doctor_note(d, "durability is none, so a system crash can lose events");
-    if (f->stat.clock_behind_us > DOCTOR_CLOCK_TOLERANCE_US)
-        cmd_doctor_note(d, cmd_doctor_text("this machine's clock is %s behind the newest event",
-                                           cmd_doctor_age((uint64_t)f->stat.clock_behind_us)));
+    if (f->stat.clock_behind_us > DOCTOR_CLOCK_TOLERANCE_US && !es_event_time_is_ahead(f->stat.last_epoch_us))
+        report_future_time(d, DOCTOR_NOTE); /* an import may have set this time */
 }
 
 void cmd_doctor_log(struct doctor *d) {
@@ -236,6 +246,8 @@ void cmd_doctor_log(struct doctor *d) {
     if (es_check_takes_appends(d->db, &err) != 0)
         cmd_doctor_report(d, (struct doctor_finding){DOCTOR_WARNING, err.text,
                                                      .advice = "The store takes no appends until that is changed."});
+    if (es_event_time_is_ahead(d->figures.stat.last_epoch_us))
+        report_future_time(d, DOCTOR_WARNING);
     if (!d->deep && d->files.unindexed > 0)
         cmd_doctor_note(d, cmd_doctor_text("for lack of an index, only --deep can check the length of %s",
                                            cmd_doctor_count(d->files.unindexed, "segment")));

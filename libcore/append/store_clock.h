@@ -6,9 +6,7 @@
 #define ES_APPEND_STORE_CLOCK_H
 
 #include "libcore/esdb.h"
-
-/* A clock that is off by more than this is wrong, rather than imprecise. Discovery and tokens tolerate as much. */
-#define ES_CLOCK_FAR_US 60000000
+#include "libcore/index/time_search.h"
 
 /* The question for the daemon. The answer is epoch_us in decimal; ESDB_EUNAVAILABLE: ask again; ESDB_ENOTFOUND: the
  * leader is too old to tell. */

@@ -25,6 +25,7 @@
 #include "libcore/files/file_names.h"
 #include "libcore/files/new_directory.h"
 #include "libcore/index/backup_ends.h"
+#include "libcore/index/time_search.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"
@@ -71,9 +72,11 @@ static int find_stop(struct restore *x) {
         return es_fail(x->err, ESDB_ENOTFOUND, "%s: has no position %llu, it ends before %llu", x->from->path,
                        (unsigned long long)x->how.o.to_position, (unsigned long long)stop);
     if (x->how.o.until_us < UINT64_MAX) {
-        int rc = esdb_position_at(x->from, x->how.o.until_us + 1, &by_time, x->err);
+        int rc = es_find_time(x->from, x->how.o.until_us + 1, &by_time, x->err);
         if (rc < 0)
             return rc;
+        if (!x->how.is_fetched) /* for a continuous backup, the search in its newest state has warned */
+            es_warn_of_future_events(x->from, x->how.o.until_us + 1);
     }
     if (x->how.o.to_position != UINT64_MAX)
         stop = x->how.o.to_position + 1;

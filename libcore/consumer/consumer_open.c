@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "libcore/consumer/consumer.h"
+#include "libcore/index/time_search.h"
 #include "libcore/observe/spans.h"
 #include "libcore/subscription/subscription.h"
 
@@ -15,7 +16,7 @@ static int refuse(struct es_consumer *c, enum es_refusal why, int code, const ch
 
 static int find_start(struct es_consumer *c, uint64_t *position) {
     if (c->o->from_us > 0)
-        return esdb_position_at(c->db, c->o->from_us, position, &c->err);
+        return es_find_time(c->db, c->o->from_us, position, &c->err);
     if (c->o->from_position == ESDB_FROM_END)
         return esdb_end_position(c->db, position, &c->err);
     *position = c->o->from_position;

@@ -1,10 +1,16 @@
 /* time_search.c: finds a position by time. Times never decrease along positions, so a binary search works: over the
  * segments by their headers, then over events. */
+#include "libcore/index/time_search.h"
+
 #include <stdlib.h>
 
 #include "format/frame.h"
+#include "libcore/base/printed_time.h"
+#include "libcore/base/rfc3339.h"
+#include "libcore/base/warning.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
+#include "libcore/os/clock.h"
 
 /* Finds the first readable event from `ordinal` up to `end`, and its time. ESDB_END: there is none. Skips damaged events,
  * which reading reports, and events removed by retention. */
@@ -82,7 +88,7 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis
     return found ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path);
 }
 
-int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {
+int es_find_time(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {
     struct es_horizon vis;
     struct es_view v;
     uint64_t name, ordinal;
@@ -99,5 +105,25 @@ int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_err
         rc = search_view(&v, epoch_us, &ordinal, err);
     if (rc == 0)
         *out = v.seg->header.first_position + ordinal;
+    return rc;
+}
+
+void es_warn_of_future_events(esdb *db, uint64_t before_us) {
+    struct es_horizon vis;
+    char newest[ES_RFC3339_ROOM];
+    if (es_horizon(db, &vis, NULL) != 0 || vis.last_epoch_us < before_us ||
+        vis.last_epoch_us <= es_clock_us() + ES_CLOCK_FAR_US)
+        return;
+    if (es_event_time_is_ahead(vis.last_epoch_us) || es_is_watched())
+        es_warn_once(
+            ES_WARN_CLOCK,
+            "the time or age leaves out events that are dated in the future, up to %s; see " ES_FUTURE_TIME_SECTION,
+            es_rfc3339(vis.last_epoch_us, ES_TO_SECONDS, newest));
+}
+
+int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {
+    const int rc = es_find_time(db, epoch_us, out, err);
+    if (rc == 0)
+        es_warn_of_future_events(db, epoch_us);
     return rc;
 }

@@ -5,6 +5,7 @@
 #include "format/text/json_path.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/link_stream.h"
+#include "libcore/index/time_search.h"
 #include "libcore/link/link.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -68,7 +69,7 @@ static int find_creation(esdb *db, struct esdb_text name, uint64_t *position, st
     int rc = esdb_subscription_open(db, name, 0, &s, err);
     if (rc < 0)
         return rc;
-    rc = esdb_position_at(db, s->record.created_us, position, err);
+    rc = es_find_time(db, s->record.created_us, position, err);
     esdb_subscription_close(s);
     return rc;
 }

@@ -6,6 +6,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 
@@ -100,7 +101,7 @@ static int load_past(struct past *p, uint64_t ago_us, struct esdb_error *err) {
     es_store_clock_read(&clock, p->db, false);
     const uint64_t now_us = es_store_clock_reached(&clock);
     p->time_us = now_us > ago_us ? now_us - ago_us : 0;
-    int rc = esdb_position_at(p->db, p->time_us, &p->end_position, err);
+    int rc = es_find_time(p->db, p->time_us, &p->end_position, err);
     if (rc == 0)
         rc = es_policies(p->db, &p->policies, &p->policy_count, NULL, err);
     return rc == 0 ? es_holds_load_before(p->db, p->end_position, &p->holds, err) : rc;

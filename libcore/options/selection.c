@@ -10,6 +10,7 @@
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/parse.h"
 #include "libcore/filter/union.h"
+#include "libcore/index/time_search.h"
 
 #define AS_OF                                                                                                       \
     {                                                                                                               \
@@ -491,7 +492,7 @@ void es_selection_release(struct es_selection *s) {
 
 int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
     if (from->epoch_us > 0)
-        return esdb_position_at(db, from->epoch_us, position, err);
+        return es_find_time(db, from->epoch_us, position, err);
     if (from->position == ESDB_FROM_END)
         return esdb_end_position(db, position, err);
     *position = from->position;

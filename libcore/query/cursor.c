@@ -11,6 +11,7 @@
 #include "libcore/filter/union.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/healed_segments.h"
+#include "libcore/index/time_search.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
@@ -30,16 +31,18 @@
 static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     uint64_t position;
     if (c->since_us > 0) {
-        int rc = esdb_position_at(c->db, c->since_us, &position, err);
+        int rc = es_find_time(c->db, c->since_us, &position, err);
         if (rc < 0)
             return rc;
         if (position > c->from_position)
             c->from_position = position;
     }
     if (c->until_us < v->last_epoch_us) {
-        int rc = esdb_position_at(c->db, c->until_us + 1, &position, err);
+        int rc = es_find_time(c->db, c->until_us + 1, &position, err);
         if (rc < 0)
             return rc;
+        if (position <= c->to_position)
+            es_warn_of_future_events(c->db, c->until_us + 1);
         if (position == 0)
             es_cursor_enter(c, DONE);
         else if (position - 1 < c->to_position)

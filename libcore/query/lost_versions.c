@@ -9,6 +9,7 @@
 #include "libcore/files/handle.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/time_search.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
 
@@ -21,9 +22,9 @@ static int find_positions(esdb *db, const struct esdb_query *q, struct positions
     uint64_t since = 0, after = UINT64_MAX, end = 0;
     int rc = esdb_end_position(db, &end, err);
     if (rc == 0 && q->since_us > 0)
-        rc = esdb_position_at(db, q->since_us, &since, err);
+        rc = es_find_time(db, q->since_us, &since, err);
     if (rc == 0 && q->until_us < UINT64_MAX)
-        rc = esdb_position_at(db, q->until_us + 1, &after, err);
+        rc = es_find_time(db, q->until_us + 1, &after, err);
     *out = (struct positions){MAX(q->from_position, since), MIN(after, last < end ? last + 1 : end)};
     return rc;
 }

@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/index/time_search.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
@@ -113,7 +114,7 @@ static int by_settlement(struct es_superseded *s, esdb *db, struct esdb_text str
     uint64_t week_ago = 0, needed = 0;
     int64_t last = -1;
     read_clock(s, db);
-    int rc = s->now_us > FMT_WEEK_US ? esdb_position_at(db, s->now_us - FMT_WEEK_US, &week_ago, err) : 0;
+    int rc = s->now_us > FMT_WEEK_US ? es_find_time(db, s->now_us - FMT_WEEK_US, &week_ago, err) : 0;
     if (rc == 0)
         rc = es_stream_version_before(db, stream, end_position, &last, err);
     if (rc < 0 || last < 0)

@@ -11,6 +11,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/stream/pattern_rank.h"
@@ -129,7 +130,7 @@ int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_strea
     int64_t too_old = -1;
     int rc = 0;
     if (p->max_age_us && p->max_age_us < now_us) {
-        rc = esdb_position_at(db, now_us - p->max_age_us, &position, err);
+        rc = es_find_time(db, now_us - p->max_age_us, &position, err);
         if (rc == 0)
             rc = es_stream_version_before(db, s->stream_id, position, &too_old, err);
     }

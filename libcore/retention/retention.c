@@ -13,6 +13,7 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/time_search.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/log/lock.h"
@@ -92,8 +93,10 @@ static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t 
 static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, s->stream_id);
     *before = 0;
-    if (p && p->max_age_us && m->now_us == 0)
+    if (p && p->max_age_us && m->now_us == 0) {
         m->now_us = es_store_now_for_ages(m->db);
+        es_warn_of_future_events(m->db, m->now_us);
+    }
     return p ? es_policy_cut(m->db, p, s, m->now_us, before, err) : 0;
 }
 

@@ -16,6 +16,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/index/time_search.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/size_records.h"
@@ -212,7 +213,7 @@ static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct es
 static int position_reached_at(esdb *db, uint64_t time_us, uint64_t *position, struct esdb_error *err) {
     uint64_t *names = NULL;
     size_t count = 0;
-    int rc = esdb_position_at(db, time_us, position, err);
+    int rc = es_find_time(db, time_us, position, err);
     if (rc == 0)
         rc = es_segment_list_some(db, &names, &count, err);
     for (size_t i = count; rc == 0 && i-- > 1;) {

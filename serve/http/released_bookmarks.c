@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/number.h"
+#include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
 #include "serve/http/syntax.h"
 
@@ -44,7 +45,7 @@ static int time_of(esdb *db, const struct esdb_query *q, uint64_t *epoch_us, str
 /* ESDB_EHISTORY: an event that is later than the time comes before the position. */
 static int check_none_later(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
     uint64_t later;
-    int rc = esdb_position_at(db, epoch_us + 1, &later, err);
+    int rc = es_find_time(db, epoch_us + 1, &later, err);
 
     return rc == 0 && later < position ? ESDB_EHISTORY : rc;
 }

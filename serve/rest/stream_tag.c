@@ -2,6 +2,7 @@
 #include "serve/rest/stream_tag.h"
 
 #include "format/system_streams.h"
+#include "libcore/index/time_search.h"
 #include "libcore/options/value.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
@@ -82,7 +83,7 @@ static uint64_t find_past_end(struct http_request *r) {
     if (!as_of || es_parse_position_or_time(as_of, &is_position, &when, NULL) != 0)
         return UINT64_MAX;
     past = when + 1;
-    if (!is_position && esdb_position_at(r->db, when + 1, &past, NULL) != 0)
+    if (!is_position && es_find_time(r->db, when + 1, &past, NULL) != 0)
         return UINT64_MAX;
     return esdb_end_position(r->db, &end, NULL) == 0 && past < end ? past : UINT64_MAX;
 }

@@ -96,3 +96,16 @@ def test_a_warning_is_logged_by_the_thread_that_caused_it(path, caplog):
         while thread.is_alive():
             strict.load('web')
     assert [record.thread for record in caplog.records] == [thread.ident] * 200
+
+
+@pytest.mark.parametrize('limit', ['until', 'as_of'])
+def test_a_time_that_leaves_out_future_events_is_logged_but_not_refused(esdb_store, caplog, limit):
+    esdb_store.append('a', NewEvent('T'))
+    subprocess.run(['esdb-append', '-q', '-S', esdb_store.path, '--system', '--preserve', 'a'], check=True,
+                   input=b'{"event_type":"T","epoch_us":"2200-01-01T00:00:00Z"}\n')
+    query = Query('a', **{limit: 'now'})
+    with Store(esdb_store.path, strict=True) as store:
+        assert len(list(store.read(query))) == 1
+        assert names(caplog) == ['clock']
+        store.fold(query)
+        assert names(caplog) == ['clock']

@@ -147,3 +147,10 @@ END
     assert_line --regexp '^esdb_events: warning: a: events before version 1 were truncated.*\[removed-events\]$'
     run -1 sql "SELECT count(*) FROM esdb_events('s', '', '', 'erasures strict no-warn=removed-events')"
 }
+
+@test "a statement warns once if its time leaves out events that are dated in the future" {
+    esdb-append -q --system --preserve a <<<'{"event_type":"T","epoch_us":"2200-01-01T00:00:00Z"}'
+    run -0 --separate-stderr sql "SELECT count(*) FROM esdb_events('s', '', '', 'strict') WHERE epoch_us < $((EPOCHSECONDS + 1))000000"
+    assert_output 5
+    assert_equal "$(grep -c 'dated in the future.*\[clock\]' <<<"$stderr")" 1
+}

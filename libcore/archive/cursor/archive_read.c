@@ -7,6 +7,7 @@
 #include "libcore/archive/cursor/archive_merge.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/index/time_search.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/hidden.h"
@@ -88,6 +89,8 @@ static int open_cursor(esdb_archive *a, const struct esdb_query *q, bool is_merg
 
 int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                              struct esdb_error *err) {
+    if (a->db && q->until_us < UINT64_MAX)
+        es_warn_of_future_events(a->db, q->until_us + 1);
     return open_cursor(a, q, false, out, err);
 }
 
