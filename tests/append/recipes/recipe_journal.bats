@@ -55,6 +55,30 @@ log() {
     assert_imported 10 .data.N
 }
 
+@test "the import continues when the boot after a power cut uses sequence numbers again" {
+    log system 0 4
+    cp journal/system.journal durable
+    log system 5 9
+    from-journal -D journal
+    cp durable journal/system.journal
+    log system 10 19 "$SECOND_BOOT"
+    assert_empty_stdout from-journal -D journal
+    assert_empty_stdout from-journal -D journal
+    assert_imported 20 .data.N
+}
+
+@test "the import continues when a power cut has damaged the file of a whole boot" {
+    log first 0 4
+    log second 5 9 "$SECOND_BOOT"
+    from-journal -D journal
+    truncate -s 4096 journal/second.journal
+    mv journal/second.journal journal/second.journal~
+    log third 10 14 "$THIS_BOOT"
+    run -0 from-journal -D journal
+    assert_output --partial 'second.journal~'
+    assert_imported 15 .data.N
+}
+
 @test "the import fails if a new journal begins before the cursor, and a new name continues" {
     log first 5 9
     from-journal -D journal
