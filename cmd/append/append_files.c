@@ -10,12 +10,14 @@
 #include "cmd/append/file_plan.h"
 #include "cmd/append/file_spellings.h"
 #include "cmd/append/file_survey.h"
+#include "cmd/append/file_sync.h"
 #include "cmd/config/addresses.h"
 #include "cmd/process/notify.h"
 #include "libcore/base/each.h"
 #include "libcore/base/error.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/log_files/file_notes.h"
+#include "libcore/import/source_sync.h"
 #include "libcore/ops/stopped_imports.h"
 
 #define LOOK_MS 250       /* between two looks */
@@ -219,6 +221,8 @@ static bool import_files(struct run *r, struct es_look *look) {
         importer->reports.status = ES_EXIT_INCOMPLETE;
         return false;
     }
+    if (es_syncs_sources(importer->db))
+        cmd_sync_files(look, &importer->reports);
     cmd_need_memory(es_files_note(look, &must_save) == 0);
     if (must_save && !cmd_save_file_records(importer))
         return false;

@@ -22,6 +22,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/importing.h"
+#include "libcore/import/source_sync.h"
 #include "libcore/ops/stopped_imports.h"
 
 #define RECEIPTS_SHOWN 10u /* at a terminal; after that, progress is shown */
@@ -436,6 +437,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     } else {
         cmd_append_catch_signals();
         prepare(&r);
+        if (r.is_file && db && es_syncs_sources(db))
+            es_import_sync_standard_input(r.import);
         read_all(&r);
     }
     cmd_input_release(&r.input);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "format/limits.h"
 #include "format/text/compare.h"
@@ -14,6 +15,7 @@
 #include "libcore/import/pipeline.h"
 #include "libcore/import/resume.h"
 #include "libcore/import/source_event.h"
+#include "libcore/import/source_sync.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 
@@ -31,6 +33,8 @@ struct esdb_import {
     uint64_t
         notice_ms; /* when to say that skipped input is not confirmed; 0: none was skipped, UINT64_MAX: it was said */
     struct es_resume resume;
+    bool syncs_standard_input;
+    uint64_t durable_bytes;     /* of standard input */
     struct es_file_import file; /* all NULL unless the input is one of several files */
     enum es_file_state file_state;
     bool has_cut_line; /* see es_import_has_cut_line() */
@@ -88,6 +92,20 @@ static int add_file_progress(struct esdb_import *i) {
     return es_file_records_put(i->file.records, i->file.record, i->framer.frame.batch, i->framer.last_us, &i->err);
 }
 
+static int sync_standard_input(struct esdb_import *i) {
+    int rc = i->durable_bytes == 0 ? es_source_sync_name("/proc/self/fd/0", NULL) : 0;
+
+    return rc != 0 ? rc : es_source_sync_read_part(STDIN_FILENO, &i->durable_bytes);
+}
+
+static int add_input_progress(struct esdb_import *i, struct es_reached reached) {
+    int rc = i->syncs_standard_input ? sync_standard_input(i) : 0;
+
+    if (rc != 0)
+        return es_fail(&i->err, rc, "standard input: cannot sync it to disk");
+    return es_resume_add(&i->resume, i->framer.frame.batch, reached, i->framer.last_us, &i->err);
+}
+
 /* `full`: as for es_pipeline_submit(). */
 static void submit(struct esdb_import *i, bool full) {
     struct es_framer *f = &i->framer;
@@ -98,7 +116,7 @@ static void submit(struct esdb_import *i, bool full) {
     else if (i->file.record && has_events(i))
         i->rc = add_file_progress(i);
     else if (i->o.resume && has_events(i))
-        i->rc = es_resume_add(&i->resume, f->frame.batch, reached, f->last_us, &i->err);
+        i->rc = add_input_progress(i, reached);
     if (i->rc != 0)
         return;
     i->rc = es_pipeline_submit(i->pipeline, &f->frame, full);
@@ -523,6 +541,10 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
         es_framer_end_frame(&i->framer);
         advance_file(i);
     }
+}
+
+void es_import_sync_standard_input(esdb_import *i) {
+    i->syncs_standard_input = true;
 }
 
 bool es_import_has_stopped(esdb_import *i) {

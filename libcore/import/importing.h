@@ -32,6 +32,9 @@ int es_import_check_sorting(const struct esdb_import_options *o, struct esdb_tex
  * input. */
 void es_import_sort(esdb_import *i, const struct es_sorting *sorting);
 
+/* Says that the input is a regular file on standard input, which is then synced before `resume` records a position in it. */
+void es_import_sync_standard_input(esdb_import *i);
+
 /* Returns whether an event so far was older than the one before it, in an import that does not sort. */
 bool es_import_is_unsorted(esdb_import *i);
 
