@@ -142,8 +142,11 @@ recovers_on() {
     # shellcheck disable=SC2034,SC2154 # for cluster_stop
     node_pid[a]=$!
     wait_for 30 healthy volume/a
-    esdb-append -q -S volume/a -t Placed --no-data order
-    assert_equal "$(esdb-read -S volume/a --all --count)" 1
+    assert_equal "$(esdb-stat -S volume/a --json | jq -r .head)" stale
+    for count in 1 2 3; do
+        esdb-append -q -S volume/a -t Placed --no-data order
+        assert_equal "$(esdb-read -S volume/a --all --count)" "$count"
+    done
 }
 
 @test "a user who may only read is not shown the last append unless it can be synced" {
