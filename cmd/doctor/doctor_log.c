@@ -7,7 +7,6 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/printed_time.h"
-#include "libcore/base/repeated_version.h"
 #include "libcore/base/warning.h"
 #include "libcore/index/time_search.h"
 
@@ -43,10 +42,7 @@ static void advise_standalone(const struct doctor *d, struct doctor_finding *f) 
 
 static void report_damage(struct doctor *d, const char *text) {
     struct doctor_finding f = {DOCTOR_DAMAGED, .text = text};
-    if (strstr(text, ES_REPEATED_VERSION_ADVICE))
-        f.advice = "No event is lost, but a read of that stream omits some. No repair changes a version, so stop the "
-                   "writers, and copy the events to a new store as that guide describes.";
-    else if (d->is_node)
+    if (d->is_node)
         advise_node(d, &f);
     else
         advise_standalone(d, &f);

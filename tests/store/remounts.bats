@@ -167,7 +167,8 @@ recovers_on() {
     events 2000 other | esdb-append -q --batch 100
     run -5 esdb-doctor -q --deep
     assert_output --partial 'orders: found version 1, expected 3; see "A stream has a version twice" in troubleshooting.md'
-    refute_output --partial salvage
+    run -5 esdb-verify -q --repair
+    assert_output --partial 'see "A stream has a version twice"'
 
     awk '/^## / { wanted = /a version twice/ } wanted && /^```/ { inside = !inside; next } inside' \
         "$REPO/docs/operating/troubleshooting.md" >steps
