@@ -2,7 +2,6 @@
 #include "libcore/import/source_sync.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -45,13 +44,13 @@ int es_source_sync_name(const char *path, char *synced) {
 
     if (synced && strcmp(directory, synced) == 0)
         return 0;
-    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = es_open_directory(directory);
 
     if (fd < 0)
-        return failure_of(errno);
+        return failure_of(-fd);
     int rc = es_source_sync(fd);
 
-    close(fd);
+    es_close(&fd);
     if (rc == 0 && synced)
         snprintf(synced, PATH_MAX, "%s", directory);
     return rc;
@@ -64,10 +63,10 @@ int es_source_sync_read_part(int fd, uint64_t *durable_bytes) {
 
     if (offset >= 0 && (uint64_t)offset <= *durable_bytes)
         return 0;
-    if (fstat(fd, &st) != 0)
-        return -errno;
-    int rc = es_source_sync(fd);
+    int rc = es_fstat(fd, &st);
 
+    if (rc == 0)
+        rc = es_source_sync(fd);
     if (rc == 0)
         *durable_bytes = (uint64_t)st.st_size;
     return rc;
