@@ -102,12 +102,37 @@ seconds() {
     assert_equal "$(hardening doctor)" "$(hardening backup | sed '/^ReadWritePaths=/d; /^ProtectHome=/d; s/=strict$/=full/')"
 }
 
-@test "systemd accepts the doctor's unit and timer, and the manual's drop-in" {
-    mkdir -p units/esdb-backup@orders.service.d
-    for unit in esdb-{doctor,backup}@.{service,timer}; do
-        sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$REPO/packaging/systemd/$unit" >"units/$unit"
+# Puts the units, and the files that the manual shows, into the directory units.
+units_by_the_manual() {
+    local unit
+    mkdir -p units/esdb-{backup@orders,raftd@orders,}.service.d
+    for unit in "$REPO"/packaging/systemd/esdb-*; do
+        sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$unit" >"units/${unit##*/}"
     done
     awk '/^```/ { f = "" } sub(/^# \/etc\/systemd\/system/, "units") { f = $0; next } f { print >f }' "$REPO/docs/operating/installing.md"
+}
+
+@test "every service is ordered by the daemons' target, and the manual's drop-in makes it wait for the clock" {
+    needs_built esdb-raftd esdb-httpd
+    local services service
+    units_by_the_manual
+    mapfile -t services < <(find units -name 'esdb-*.service' -printf '%f\n' | sed 's/@/@orders/')
+    SYSTEMD_UNIT_PATH=$PWD/units: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no esdb-daemons.target "${services[@]}" >dump 2>log
+    awk '$2 == "Unit" { unit = $3 } { print unit, $1, $2 }' dump >settings
+    for service in "${services[@]}"; do
+        if [[ $service =~ raftd|httpd ]]; then
+            assert_file_contains settings "^$service: Before: esdb-daemons.target"
+            assert_file_contains settings "^$service: Wants: esdb-daemons.target" # an inactive target orders nothing
+        else
+            assert_file_contains settings "^$service: After: esdb-daemons.target"
+        fi
+        assert_file_contains settings "^$service: After: time-sync.target"
+    done
+    assert_file_contains settings '^esdb-raftd@orders.service: RequiresMountsFor: /srv/events'
+}
+
+@test "systemd accepts the doctor's unit and timer, and the manual's drop-in" {
+    units_by_the_manual
     assert_file_contains units/esdb-backup@orders.service.d/override.conf '^RequiresMountsFor='
     SYSTEMD_UNIT_PATH=$PWD/units: run -0 systemd-analyze verify --man=no esdb-{doctor,backup}@orders.{service,timer} notify@x.service
     refute_output --regexp 'esdb|notify@'
