@@ -238,9 +238,18 @@ FLAGS := $(CC) | $(CPPFLAGS_ALL) | $(CFLAGS_ALL) | $(LDFLAGS_ALL) | $(VERSION)
 CPPFLAGS_ALL += $(RAFT_CPPFLAGS) $(if $(HAS_RAFT),$(call cflags_of,$(LIBS_replicate)))
 LDFLAGS_ALL := $(RAFT_LDFLAGS) $(LDFLAGS_ALL)
 .PHONY: force
+write_if_changed = printf '%s\n' $(call quote,$(1)) | cmp -s - $@ || printf '%s\n' $(call quote,$(1)) >$@
 $(COMPILED)/flags: force
 	@mkdir -p $(BUILD) $(COMPILED)
-	@printf '%s\n' $(call quote,$(FLAGS)) | cmp -s - $@ || printf '%s\n' $(call quote,$(FLAGS)) >$@
+	@$(call write_if_changed,$(FLAGS))
+
+# Deleting a source file makes no object newer, so everything is linked again when the names of these files change.
+LINKED_SRC := $(FORMAT_SRC) $(LIBCORE_SRC) $(CMD_SRC) $(REPLICATE_SRC) $(SERVE_SRC) $(SQLITE_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC) \
+    $(UNIT_SHARED_SRC) $(SIM_SRC)
+$(COMPILED)/source-names.cksum: force
+	@mkdir -p $(@D)
+	@$(call write_if_changed,$(shell echo $(sort $(LINKED_SRC)) | cksum))
+$(STATIC_LIB) $(SHARED_LIB) $(CMD_LIB) $(REPLICATE_LIB) $(BUILD)/libevaluator.a $(LIBEXECS): $(COMPILED)/source-names.cksum
 
 $(COMPILED)/obj/%.o: %.c $(COMPILED)/flags
 	@mkdir -p $(@D)
@@ -272,12 +281,12 @@ $(call obj,serve/rest/openapi.c): $(wildcard serve/rest/openapi_*.json)
 
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
-	$(Q)rm -f $@ && $(AR) rcsD $@ $^
+	$(Q)rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)
 
 $(CMD_LIB): $(CMD_OBJ)
 	$(call say,AR,$@)
 	$(Q)rm -f $@
-	$(Q)$(AR) qcs $@ $^
+	$(Q)$(AR) qcs $@ $(filter %.o,$^)
 
 # A target that asks for the daemon by name gets an explanation instead of the compiler's errors.
 .PHONY: raft-version
@@ -288,7 +297,7 @@ $(call obj,$(REPLICATE_SRC)): | raft-version
 $(REPLICATE_LIB): $(call obj,$(REPLICATE_SRC))
 	$(call say,AR,$@)
 	$(Q)rm -f $@
-	$(Q)$(AR) qcs $@ $^
+	$(Q)$(AR) qcs $@ $(filter %.o,$^)
 
 $(SHARED_LIB): $(LIB_OBJ) libcore/esdb.map
 	$(call say,LD,$@)
@@ -342,7 +351,7 @@ $(COMPILED)/obj/plain/%.o: %.c $(COMPILED)/flags
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(LIBEXEC_FLAGS) -ffunction-sections -fdata-sections -MMD -MP -c -o $@ $<
 $(BUILD)/libevaluator.a: $(EVALUATOR_OBJ)
 	$(call say,AR,$@)
-	$(Q)rm -f $@ && $(AR) rcsD $@ $^
+	$(Q)rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)
 $(BUILD)/libexec/esdb/esdb-jq: $(call obj,$(JQ_HELPER_SRC)) $(BUILD)/libevaluator.a
 $(LIBEXECS): $(BUILD)/libexec/esdb/%: $(COMPILED)/obj/cmd/helpers/%.o $(call obj,$(LIBEXEC_SHARED_SRC))
 	@mkdir -p $(@D)

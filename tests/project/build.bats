@@ -128,6 +128,25 @@ END
     refute_output --regexp '(CC|LD|AR) '
 }
 
+@test "the code of a deleted source file leaves the libraries" {
+    skip_if_variant
+    mkdir -p format libcore/base cmd/common
+    cp -R "$REPO"/{Makefile,scripts} .
+    cp "$REPO/format/banned.h" format
+    echo '{ global: *; };' >libcore/esdb.map
+    for name in kept deleted; do
+        echo "int es_$name = 1;" | tee libcore/base/$name.c >cmd/common/$name.c
+    done
+    libraries=(build/lib{esdb.a,esdb.so,cmd.a,evaluator.a})
+    make "${libraries[@]}"
+    rm {libcore/base,cmd/common}/deleted.c
+    run -0 make "${libraries[@]}"
+    refute_line --regexp '^  CC '
+    run -0 nm -A "${libraries[@]}"
+    assert_output --partial es_kept
+    refute_output --partial es_deleted
+}
+
 @test "make install puts tools, libraries, header, pkg-config file and pages where they belong; uninstall removes them" {
     skip_if_variant
     root="$PWD/a root"
