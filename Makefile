@@ -425,7 +425,7 @@ SUBJOBS := -j$(shell nproc 2>/dev/null || echo 2)
 SUBMAKE = $(MAKE) $(if $(filter -j%,$(MAKEFLAGS)),,$(SUBJOBS))
 
 DEPS := deps-build deps-test deps-root deps-interop deps-lint deps-bench deps-bench-peers deps-bench-cluster deps-torture deps-fuzz deps-coverage deps-wheel deps-deb deps-packages deps-cross
-.PHONY: demo demo-cluster quick precheck check check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
+.PHONY: demo demo-cluster quick precheck check test check-all soak check-build interop lint bench bench-peers bench-growth bench-http bench-ds bench-links bench-proof bench-decisions bench-programs bench-backup bench-age bench-cluster torture fuzz fuzz-build coverage fresh-machine format
 .PHONY: wheel deb dist portable image image-full release check-packages check-cross install install-debug uninstall clean help $(DEPS)
 
 # Tests, benchmarks and demonstrations never read the configuration of the machine or of its user.
@@ -453,13 +453,14 @@ demo-cluster: deps-available
 	+@$(SUBMAKE) all $(BUILD)/bin/esdb-raftd
 	@scripts/demo.sh cluster
 
-# TESTS="tests/append/append.bats tests/unit/base/test_json.c" runs some files only, FILTER=REGEX some tests; scripts/check has more.
-CHECK = PART='$(PART)' TESTS='$(TESTS)' FILTER='$(FILTER)' scripts/check
+# TESTS="tests/append tests/unit/base/test_json.c" runs some folders or files only, FILTER=REGEX some tests; scripts/check has more.
+CHECK = PART='$(PART)' TESTS='$(TESTS)' FILTER=$(call quote,$(value FILTER)) scripts/check
 quick: PART = quick
-check: PART = $(if $(TESTS)$(FILTER)$(filter 1,$(ROOT)),all,basic)
+check: PART = $(if $(TESTS)$(value FILTER)$(filter 1,$(ROOT)),all,basic)
 check-all: PART = all
 quick check check-all: check-build
 	@$(CHECK)
+test: check
 
 # The tests of earlier releases, against this build. RELEASES=0.5.0 runs those of one release, TESTS some files.
 .PHONY: check-released

@@ -37,6 +37,7 @@ esac
 export REPO BUILD_DIR
 export PATH="$BUILD_DIR/bin:$PATH"
 export LC_ALL=C.UTF-8 TZ=UTC
+umask 022
 unset ESDB_STORE NO_COLOR
 # Tests never read the configuration of the machine or of its user.
 unset ESDB_CONFIG ESDB_TIMEOUT ESDB_OUTPUT ESDB_COLOR ESDB_TRACE ESDB_TRACE_PARENT
@@ -218,7 +219,12 @@ needs_release() {
 }
 
 # Makes the test's directory readable by all users; bats creates its parent directories as private.
+# If the build is private too, as under a strict umask, the tools get a copy of their helpers that every user can start.
 open_to_others() {
+    if ! as_nobody test -x "$BUILD_DIR/libexec/esdb/esdb-tar"; then
+        export ESDB_LIBEXEC=$BATS_FILE_TMPDIR/helpers
+        install -D -t "$ESDB_LIBEXEC" "$BUILD_DIR"/libexec/esdb/* || return
+    fi
     chmod go+x "$BATS_RUN_TMPDIR" "$BATS_SUITE_TMPDIR" "$BATS_FILE_TMPDIR" "${BATS_TEST_TMPDIR%/*}" &&
         chmod -R go+rX "$BATS_TEST_TMPDIR"
 }

@@ -18,9 +18,14 @@ add_test() {
     printf '%s\n' "${4:+# bats test_tags=$4}" "@test \"$2\" {" "$3" '}' >>"tests/some/$1"
 }
 
-# check SETTING...: runs that suite, without the settings of the run that this test is part of.
+# isolated [SETTING...] COMMAND...: runs the command without the settings of the run that this test is part of.
+isolated() {
+    env -i PATH="${PATH//$BATS_LIBEXEC:/}" TMPDIR="$PWD" UNIT=0 "$@"
+}
+
+# check SETTING...: runs that suite.
 check() {
-    env -i PATH="${PATH//$BATS_LIBEXEC:/}" TMPDIR="$PWD" UNIT=0 "$@" scripts/check
+    isolated "$@" scripts/check
 }
 
 @test "the basic tests and the rest are all tests, each once, and a listed seed runs its file again" {
@@ -37,6 +42,72 @@ check() {
     run -0 check PART=all
     assert_equal "$(sort ran | xargs)" 'a 1 a 77 b 1 c 1'
     assert_equal "${lines[-1]}" '4 passed, 0 failed'
+}
+
+@test "FILTER must match a test in one of the files" {
+    add_test listed.bats mean true
+    add_test other.bats sum false
+    run -0 check FILTER='^m.an|none'
+    assert_equal "${lines[-1]}" '1 passed, 0 failed'
+    run -1 check FILTER=maen
+    assert_line 'check: no tests found that match FILTER=maen'
+    assert_equal "${lines[-1]}" '0 passed, 1 failed'
+}
+
+@test "make test takes the exact name of a test as FILTER, whatever characters it has" {
+    add_test listed.bats "-n (a user's) \\\$all, \\\"b\\\" \\\\ *" true
+    add_test listed.bats 'an open [' true
+    add_test listed.bats other false
+    for name in "-n (a user's) \$all, \"b\" \\ *" 'an open ['; do
+        run -0 isolated make -f "$REPO/Makefile" -o check-build test FILTER="$name"
+        assert_equal "${lines[-1]}" '1 passed, 0 failed'
+    done
+}
+
+@test "TESTS takes folders, runs each file once, and refuses a folder without tests" {
+    add_test listed.bats a true
+    add_test other.bats b true
+    run -0 isolated UNIT=1 TESTS='./tests/some/ tests/some/other.bats' scripts/check --list
+    assert_output $'tests/some/listed.bats 1 all\ntests/some/other.bats 1 all'
+    run -0 isolated UNIT=1 TESTS=tests/unit scripts/check --list
+    assert_output 'tests/unit/base/test_none.c 1 all'
+    run -2 check TESTS='tests/some tests/lists'
+    assert_output 'check: tests/lists is neither a test file nor a folder of them'
+}
+
+@test "the caller's umask does not reach the tests" {
+    add_test listed.bats a 'touch file; assert_equal "$(stat -c %a . file | xargs)" "755 644"'
+    umask 077
+    run -0 check
+}
+
+@test "Ctrl-C ends the running test and its processes after its teardown, and no other test begins" {
+    mkfifo never
+    add_test listed.bats a "cat '$PWD/never' &>/dev/null 3>&- 4>&- &
+        sh -c 'echo \$0 >>\"$PWD/background\"; exec cat \"$PWD/never\"' \$!"
+    add_test listed.bats b "touch '$PWD/second'"
+    echo "teardown() { touch '$PWD/torn-down'; }" >>tests/some/listed.bats
+    # cat ends when the last process of the runner has ended.
+    isolated REPEAT=2 CHECK_TIMEOUT=200 setsid env --default-signal=INT sh -c 'echo $$ >group; exec scripts/check' 3>&- | cat 3>&- &
+    wait_for 60 test -s background
+    kill -INT -- "-$(cat group)"
+    wait_for 60 has_ended $!
+    assert_equal "$(lines_of background)" 1
+    wait_for 60 has_ended "$(cat background)"
+    assert_file_exist torn-down
+    assert_not_exist second
+}
+
+@test "a file that hangs is stopped, and fails" {
+    add_test listed.bats a 'tail -f /dev/null'
+    run -1 check CHECK_TIMEOUT=1
+    assert_line '    make check TESTS=tests/some/listed.bats SEED=1'
+}
+
+@test "under-load has the status of its command, and its busy processes end with it" {
+    run -7 scripts/under-load sh -c 'pgrep -P $PPID; exit 7'
+    assert_equal "${#lines[@]}" $((2 * $(nproc) + 1))
+    for process in "${lines[@]}"; do wait_for 60 has_ended "$process"; done
 }
 
 @test "make check has all unit tests, whole" {
