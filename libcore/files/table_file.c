@@ -136,7 +136,7 @@ int es_table_writer_block(void *context, uint32_t number, const unsigned char bl
 }
 
 int es_table_writer_end(struct es_table_writer *w, int rc) {
-    rc = es_replace(w->dir, w->fd, w->temporary, w->name, 0, rc == 0 ? flush(w) : rc);
+    rc = es_replace(w->dir, w->fd, w->temporary, w->name, ES_SYNC_CONTENT, rc == 0 ? flush(w) : rc);
     es_close(&w->fd);
     es_buffer_release(&w->pending);
     return rc;

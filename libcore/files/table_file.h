@@ -62,7 +62,7 @@ void es_block_cache_close(struct es_block_cache *c); /* NULL is allowed */
 
 #define ES_TABLE_NAME_MAX 64u /* size of a table file's name, including the final NUL */
 
-/* Writes a file atomically: temporary name, then rename. Without fsync: derived files have checksums. The file gets
+/* Writes a file atomically: temporary name, sync, rename. Writers rebuild a missing table, but not a torn one. The file gets
  * `mode` and the directory's owner (as far as this user is allowed to set it). After a failure, no temporary file
  * remains. */
 int es_table_save(int dir, const char *name, const unsigned char *bytes, size_t len, mode_t mode);

@@ -91,7 +91,9 @@ static int renew_index(struct es_compaction *c, uint64_t name, uint64_t *rewritt
     if (rc < 0)
         es_unlinkat(c->db->log, file); /* it may name removed events */
     es_segment_drop(c->db, name);      /* also unmaps it */
-    return rc;
+
+    /* A power loss must not bring the old index back. */
+    return rc == 0 ? es_fsync(c->db->log) : rc;
 }
 
 struct tables {
@@ -135,6 +137,8 @@ static int renew_derived(struct es_compaction *c, const uint64_t *names, size_t 
         rc = es_list_dir(c->db->tables, ".", note_stale, &ts);
     for (size_t at = 0; rc == 0 && at < ts.stale.len; at += ES_TABLE_NAME_MAX)
         rc = es_unlinkat(c->db->tables, (const char *)ts.stale.at + at);
+    if (rc == 0 && ts.stale.len > 0)
+        rc = es_fsync(c->db->tables);
     es_buffer_release(&ts.stale);
     free(rewritten);
     if (rc == 0)
