@@ -13,6 +13,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/warning.h"
 #include "libcore/files/known_place.h"
+#include "libcore/index/unique_versions.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -192,9 +193,24 @@ static void remember_disks(const esdb *db, const esdb_plan *p) {
             es_known_place_remember_disk(db, policy->directory);
 }
 
+/* An archive needs every version to be unique. Without one, it only matters on which side of the cut an event falls. */
+static int check_versions(esdb *db, const esdb_plan *p, struct esdb_error *err) {
+    for (ES_EACH(esdb_cut, cut, p->cuts)) {
+        if (cut->before <= cut->from)
+            continue;
+        const uint64_t from = es_plan_location_of(p, cut->stream_id) ? cut->from : cut->before - 1;
+        const int rc = es_versions_check_unique(db, cut->stream_id, from, cut->before, err);
+        if (rc < 0)
+            return rc;
+    }
+    return 0;
+}
+
 int es_plan_write_archives(esdb *db, esdb_plan *p, struct esdb_error *refusal, struct esdb_error *err) {
     assert(!p->archive == !p->archiving.where);
     int rc = load_policies(db, p, err);
+    if (rc == 0)
+        rc = check_versions(db, p, err);
     if (rc == 0)
         rc = archive_cuts(db, p, NULL, p->archive, refusal, err);
     if (rc != 0)

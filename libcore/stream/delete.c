@@ -13,6 +13,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/index/unique_versions.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
@@ -55,6 +56,18 @@ static int identify(const struct change *c, struct es_erased_event *out, struct 
     return rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT ? 0 : rc;
 }
 
+/* A permanent deletion takes all events whatever their versions, and retention has checked before it wrote archives. */
+static int check_versions(const struct change *c, uint64_t last, struct esdb_error *err) {
+    if (c->kind == FMT_TOMBSTONE_ERASED)
+        return es_versions_check_unique(c->db, c->stream, c->before, c->before + 1, err);
+    if (c->kind == FMT_TOMBSTONE_DELETED) /* no version may be higher than the last */
+        return es_versions_check_unique(c->db, c->stream, last, UINT64_MAX, err);
+    if (c->kind == FMT_TOMBSTONE_TRUNCATED && !c->by_retention &&
+        c->before > 0) /* nor may a later one fall below the cut */
+        return es_versions_check_unique(c->db, c->stream, c->before - 1, c->before, err);
+    return 0;
+}
+
 static int look(const struct change *c, struct state *out, struct esdb_error *err) {
     struct es_horizon vis;
     struct es_view active;
@@ -66,6 +79,8 @@ static int look(const struct change *c, struct state *out, struct esdb_error *er
         rc = es_stream_version(&active, c->stream, &version, NULL, err);
     out->last = rc == 0 ? (int64_t)version : -1;
     out->event = (struct es_erased_event){0};
+    if (rc == 0)
+        rc = check_versions(c, version, err);
     if (rc == 0 && c->kind == FMT_TOMBSTONE_ERASED)
         rc = identify(c, &out->event, err);
     if (rc != 0 && rc != ESDB_ENOTFOUND)
