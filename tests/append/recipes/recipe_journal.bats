@@ -15,8 +15,8 @@ setup() {
 
 # log FILE FIRST LAST [BOOT]: writes numbered entries with messages of 5000 bytes.
 log() {
-    seq "$2" "$3" | awk -v boot="${4:-$FIRST_BOOT}" -v machine="${MACHINE:-1}" '{
-        printf "__REALTIME_TIMESTAMP=1700000000%06d\n__MONOTONIC_TIMESTAMP=%d\n", $1, $1 + 1
+    seq "$2" "$3" | awk -v boot="${4:-$FIRST_BOOT}" -v machine="${MACHINE:-1}" -v ahead="${SECONDS_AHEAD:-0}" '{
+        printf "__REALTIME_TIMESTAMP=%d%06d\n__MONOTONIC_TIMESTAMP=%d\n", 1700000000 + ahead, $1, $1 + 1
         printf "_BOOT_ID=%s\n_MACHINE_ID=%032d\nN=%d\nMESSAGE=%05000d\n\n", boot, machine, $1, $1
     }' >fields
     /lib/systemd/systemd-journal-remote -o "$PWD/journal/$1.journal" - <fields
@@ -57,6 +57,19 @@ log() {
 
 @test "the import continues when the boot after a power cut uses sequence numbers again" {
     log system 0 4
+    cp journal/system.journal durable
+    log system 5 9
+    from-journal -D journal
+    cp durable journal/system.journal
+    log system 10 19 "$SECOND_BOOT"
+    assert_empty_stdout from-journal -D journal
+    assert_empty_stdout from-journal -D journal
+    assert_imported 20 .data.N
+}
+
+@test "entries from a clock that was ahead are not imported again after a power cut" {
+    SECONDS_AHEAD=7200 log system 0 1
+    log system 2 4
     cp journal/system.journal durable
     log system 5 9
     from-journal -D journal
