@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "cmd/config/config.h"
+#include "cmd/process/served.h"
 #include "format/text/hex.h"
 
 #define PLACES_MAX 64
@@ -88,7 +89,8 @@ int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out,
     const char *of_server = getenv(SERVERS_ARCHIVE);
     if (where)
         return esdb_archive_open(db, where, ESDB_READ, out, err);
-    if (of_server)
-        return es_archive_open_set(db, of_server[0] ? of_server : NULL, true, out, err);
-    return es_archive_open_set(db, cmd_configured_archive(), false, out, err);
+    if (!of_server)
+        return es_archive_open_set(db, cmd_configured_archive(), ES_HIDE_NO_LOCATION, out, err);
+    const enum es_hidden_locations hidden = cmd_client_variable("reads_all") ? ES_HIDE_COMMANDS : ES_HIDE_ALL_LOCATIONS;
+    return es_archive_open_set(db, of_server[0] ? of_server : NULL, hidden, out, err);
 }

@@ -46,7 +46,7 @@ static const char *const location_kinds[] = {[ES_LOCATION_OWN] = "store",
  * caller releases *out in any case. */
 static bool find_locations(esdb *db, struct es_locations *out) {
     *out = (struct es_locations){0};
-    if (!cmd_is_served())
+    if (!cmd_is_served() && !cmd_client_variable("ROUTE"))
         (void)es_locations_load(db, cmd_configured_archive(), out, NULL); /* a fault of the log has its own line */
     return out->count > 1;
 }

@@ -165,7 +165,7 @@ int esdb_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive 
     if (flags & ESDB_SEARCH_ARCHIVES && (where || flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "ESDB_SEARCH_ARCHIVES is only for reading without a location");
     if (flags & ESDB_SEARCH_ARCHIVES)
-        return es_archive_open_set(db, NULL, false, out, err);
+        return es_archive_open_set(db, NULL, ES_HIDE_NO_LOCATION, out, err);
     if (where && (!*where || strcmp(where, EXEC) == 0))
         return es_fail(err, ESDB_EUSAGE, "the archive location is empty");
     if (where && !fmt_begins(where, EXEC) && strstr(where, "://"))

@@ -35,9 +35,9 @@ static int make_set(esdb *db, const struct es_archive_set *head, esdb_archive **
     return 0;
 }
 
-int es_archive_open_set(esdb *db, const char *configured, bool hides_commands, esdb_archive **out,
+int es_archive_open_set(esdb *db, const char *configured, enum es_hidden_locations hidden, esdb_archive **out,
                         struct esdb_error *err) {
-    struct es_archive_set head = {.hides_commands = hides_commands};
+    struct es_archive_set head = {.hidden = hidden};
     char *canonical = configured ? es_archive_canonical(configured) : NULL;
     int rc = es_locations_load(db, canonical ? canonical : configured, &head.locations, &head.damage);
     const bool is_single = rc == 0 && head.locations.count == 1;
@@ -106,7 +106,8 @@ int es_archive_each_member(esdb_archive *a, enum es_location_kind last,
         if (es_archive_member_open(a, m))
             (void)fn(context, m->handle, &m->failure);
         if (es_is_shortage(m->failure.code))
-            return es_pass_on(err, m->failure.code, &m->failure);
+            return a->set->hidden == ES_HIDE_ALL_LOCATIONS ? es_fail(err, m->failure.code, "archives")
+                                                           : es_pass_on(err, m->failure.code, &m->failure);
     }
     return 0;
 }
@@ -146,13 +147,9 @@ static void add_unnamed(const esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
     free(named);
 }
 
-const char *es_archive_searched(esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
+static void add_members(esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
     struct es_archive_member *m;
-    snprintf(out, ES_SEARCHED_ROOM, "%s", a->set ? "" : a->where);
-    if (!a->set) {
-        add_unnamed(a, out);
-        return out;
-    }
+    const bool hides_commands = a->set->hidden == ES_HIDE_COMMANDS;
     for (size_t i = 0; (m = es_archive_member_at(a, i)); i++)
         if (!is_left_out(m) && m->handle)
             add_text(out, " or ", m->location->where);
@@ -162,12 +159,33 @@ const char *es_archive_searched(esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
         if (m->failure.code != 0) {
             add_text(out, NOT_SEARCHED, m->failure.text);
         } else if (m->location->kind == ES_LOCATION_COMMAND) {
-            add_text(out, NOT_SEARCHED, a->set->hides_commands ? "a command" : m->location->where);
+            add_text(out, NOT_SEARCHED, hides_commands ? "a command" : m->location->where);
             add_text(out, ", ",
-                     a->set->hides_commands ? "which only the server's host can run"
-                                            : "which runs only if you name it");
+                     hides_commands ? "which only the server's host can run" : "which runs only if you name it");
         }
     }
+}
+
+/* Not even the reason for leaving a member out is given, since it has a path in it. */
+static void add_hidden_members(esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
+    struct es_archive_member *m;
+    add_text(out, "", "the server's archives");
+    for (size_t i = 0; (m = es_archive_member_at(a, i)); i++) {
+        if (is_left_out(m)) {
+            add_text(out, NOT_SEARCHED, "a location that esdb-doctor names on the server's host");
+            return;
+        }
+    }
+}
+
+const char *es_archive_searched(esdb_archive *a, char out[ES_SEARCHED_ROOM]) {
+    snprintf(out, ES_SEARCHED_ROOM, "%s", a->set ? "" : a->where);
+    if (!a->set)
+        add_unnamed(a, out);
+    else if (a->set->hidden == ES_HIDE_ALL_LOCATIONS)
+        add_hidden_members(a, out);
+    else
+        add_members(a, out);
     return out;
 }
 

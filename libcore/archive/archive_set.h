@@ -13,16 +13,23 @@ struct es_archive_member {
     struct esdb_error failure; /* why it was left out */
 };
 
+/* What the messages about a set must not name, because they go to the client of a server. */
+enum es_hidden_locations {
+    ES_HIDE_NO_LOCATION,
+    ES_HIDE_COMMANDS,      /* they may contain a password */
+    ES_HIDE_ALL_LOCATIONS, /* they may belong to streams that the client may not read */
+};
+
 struct es_archive_set {
     struct es_locations locations;
     struct esdb_error damage; /* of the log, which may hide further locations */
-    bool hides_commands;
+    enum es_hidden_locations hidden;
     struct es_archive_member members[]; /* one for each location */
 };
 
 /* Opens a set for reading, or just the store's own folder if there is no other location. `configured` may be NULL.
- * `hides_commands`: messages go to a client, who must not see a password in a command. The caller closes *out. */
-int es_archive_open_set(esdb *db, const char *configured, bool hides_commands, esdb_archive **out,
+ * The caller closes *out. */
+int es_archive_open_set(esdb *db, const char *configured, enum es_hidden_locations hidden, esdb_archive **out,
                         struct esdb_error *err);
 void es_archive_set_free(struct es_archive_set *set); /* NULL is allowed */
 
@@ -51,7 +58,7 @@ int es_archive_check_searched(esdb_archive *a, const struct esdb_query *q, struc
 /* Returns whether the keys show that versions of the query (NULL: all) are missing, and says which. In archive_check.c. */
 bool es_archive_lacks_keys(esdb_archive *a, const struct esdb_query *q, struct esdb_error *gap);
 
-/* Writes "A or B; not searched: C" for a message, and returns it. */
+/* Writes "A or B; not searched: C" for a message, without the names that the set hides, and returns it. */
 #define ES_SEARCHED_ROOM 448
 const char *es_archive_searched(esdb_archive *a, char out[ES_SEARCHED_ROOM]);
 

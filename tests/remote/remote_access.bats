@@ -365,3 +365,41 @@ start_server_with_delays() {
     ESDB_STORE=unix:socket esdb-token issue --key app.key >token
     esdb-token verify --action stream/read --resource s token
 }
+
+@test "a token for one stream is not told where other streams are archived" {
+    local stream last gone reader path
+    trust
+    for stream in mine secret; do
+        mkdir "$stream-disk"
+        esdb-stream set --max-count 1 --archive="$stream-disk" "$stream"
+        seq 3 | esdb-append -q --lines -t Line "$stream"
+    done
+    last=$(esdb-read mine --versions 2 --jq .position)
+    esdb-scavenge -q
+    # An erasure rewrites the log, so that even a read of the past needs the archives.
+    esdb-append -q -t A --no-data --event-id x other
+    esdb-scavenge -q --erase x
+    start_server
+    grant stream/read=mine store/read=store
+    TOKEN=$(<token)
+    http GET /stat
+    assert_equal "$CODE" 200
+    refute_output --partial secret-disk
+    for gone in mine secret; do
+        mv "$gone-disk" "$gone-away"
+        for reader in read 'read --count' "read --as-of pos:$last" 'fold --init 0 --reduce .+1'; do
+            run -9 eval "esdb-$reader -S $URL --with-archive mine"
+            assert_output --partial "not in the server's archives; not searched: a location"
+            refute_output --partial secret
+        done
+        for path in '/streams/mine?count' '/events?stream=mine&hints' '/state/mine?init=0&reduce=.'; do
+            http GET "$path&with-archive"
+            run cat headers body
+            assert_output --partial "not in the server's archives"
+            refute_output --partial secret
+        done
+    done
+    grant 'stream/read=*'
+    run -9 esdb-read -S "$URL" --with-archive mine
+    assert_output --regexp 'not searched: .*/mine-disk'
+}
