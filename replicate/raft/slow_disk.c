@@ -9,23 +9,34 @@ static uint64_t longer(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
+static uint64_t shorter(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
 static uint64_t bounded(uint64_t sync_ms) {
-    const uint64_t most = REP_LENGTHENED_MAX_MS / REP_SYNCS_PER_TIMEOUT;
-    return sync_ms < most ? sync_ms : most;
+    return shorter(sync_ms, REP_LENGTHENED_MAX_MS / REP_SYNCS_PER_TIMEOUT);
 }
 
 /* ---- this node's disk ---- */
 
 void rep_sync_times_add(struct rep_sync_times *t, uint64_t now, uint64_t ms, bool has_hung) {
     if (now - t->period_began >= REP_SYNC_PERIOD_MS)
-        *t = (struct rep_sync_times){.period_began = now, .longest_before_ms = t->longest_ms};
+        *t = (struct rep_sync_times){.period_began = now, .previous = t->current, .longest_ended = t->longest_ended};
     t->latest_ms = ms;
-    if (!has_hung)
-        t->longest_ms = longer(t->longest_ms, ms);
+    if (has_hung)
+        return;
+    const uint64_t longest_ms = longer(t->current.longest_ms, t->previous.longest_ms);
+    /* One pause of the disk delays the log's sync and the probe together, which is no repetition. */
+    const bool began_after_longest = now >= t->longest_ended + ms;
+    if (began_after_longest)
+        t->current.repeated_ms = longer(t->current.repeated_ms, shorter(ms, longest_ms));
+    if (ms > longest_ms)
+        t->longest_ended = now;
+    t->current.longest_ms = longer(t->current.longest_ms, ms);
 }
 
 uint64_t rep_expected_sync_ms(const struct rep_sync_times *t) {
-    return longer(t->latest_ms, longer(t->longest_ms, t->longest_before_ms));
+    return longer(t->latest_ms, longer(t->current.repeated_ms, t->previous.repeated_ms));
 }
 
 uint64_t rep_stall_ms(const struct rep_sync_times *t) {

@@ -21,20 +21,27 @@
 
 #define REP_SYNCS_PER_TIMEOUT 5u     /* a new segment takes up to four in a row */
 #define REP_LENGTHENED_MAX_MS 15000u /* leaves room for an election with syncs of 5 s, the default disk_timeout */
-#define REP_SYNC_PERIOD_MS 5000u     /* a slow sync is remembered for the rest of this period, and for the next one */
+#define REP_SYNC_PERIOD_MS 5000u     /* slow syncs are remembered for the rest of this period, and for the next one */
 #define REP_STALL_MS 400u            /* on a fast disk, a sync that takes this long is a stall */
+
+struct rep_sync_period {
+    uint64_t longest_ms;
+    uint64_t repeated_ms; /* the longest duration that an earlier recent sync had reached too */
+};
 
 /* The durations of a node's recent syncs. All zero: there were none. */
 struct rep_sync_times {
     uint64_t period_began;
-    uint64_t longest_ms, longest_before_ms; /* in this period, and in the one before */
+    struct rep_sync_period current, previous;
+    uint64_t longest_ended; /* when a sync last ended that was longer than all recent ones */
     uint64_t latest_ms;
 };
 
-/* Records a sync that took `ms`. One that has hung counts only until the next one, so that a disk which is back after
- * an outage does not delay a failover. */
+/* Records a sync that took `ms`, and has ended `now`. One that has hung is not remembered beyond the next one, so that a
+ * disk which is back after an outage does not delay a failover. */
 void rep_sync_times_add(struct rep_sync_times *t, uint64_t now, uint64_t ms, bool has_hung);
-/* Returns how long a sync is expected to take. */
+/* Returns how long a sync is expected to take: as long as the latest one, or as two recent ones have both taken. A single
+ * slow sync is thus forgotten with the next fast one, while a disk that is slow again and again still counts as slow. */
 uint64_t rep_expected_sync_ms(const struct rep_sync_times *t);
 /* Returns how long a sync must be outstanding before the host calls rep_stall. A stalled node neither votes nor counts
  * votes, so the usual syncs of a slow disk must not be stalls. */

@@ -3,9 +3,29 @@
 
 #include "replicate/raft/slow_disk.h"
 
-static void a_slow_sync_is_remembered_for_two_periods(void **state) {
+static void one_slow_sync_counts_until_the_next_one(void **state) {
     (void)state;
     struct rep_sync_times t = {0};
+    rep_sync_times_add(&t, 60000, 3000, false);
+    assert_int_equal(rep_expected_sync_ms(&t), 3000);
+    rep_sync_times_add(&t, 60001, 1, false);
+    assert_int_equal(rep_expected_sync_ms(&t), 1);
+}
+
+static void syncs_that_were_slow_together_count_as_one(void **state) {
+    (void)state;
+    struct rep_sync_times t = {0};
+    rep_sync_times_add(&t, REP_SYNC_PERIOD_MS - 1, 3000, false);
+    rep_sync_times_add(&t, REP_SYNC_PERIOD_MS, 2800, false);
+    rep_sync_times_add(&t, REP_SYNC_PERIOD_MS + 1, 1, false);
+    assert_int_equal(rep_expected_sync_ms(&t), 1);
+}
+
+static void repeated_slow_syncs_are_remembered_for_two_periods(void **state) {
+    (void)state;
+    struct rep_sync_times t = {0};
+    rep_sync_times_add(&t, 2500, 2500, false);
+    rep_sync_times_add(&t, 2501, 1, false);
     rep_sync_times_add(&t, REP_SYNC_PERIOD_MS, 2000, false);
     rep_sync_times_add(&t, 2 * REP_SYNC_PERIOD_MS, 1, false);
     rep_sync_times_add(&t, 3 * REP_SYNC_PERIOD_MS - 1, 1, false);
@@ -19,6 +39,7 @@ static void a_slow_sync_is_remembered_for_two_periods(void **state) {
 static void a_sync_that_has_hung_counts_until_the_next_one(void **state) {
     (void)state;
     struct rep_sync_times t = {0};
+    rep_sync_times_add(&t, 30000, 30000, true);
     rep_sync_times_add(&t, 60000, 30000, true);
     assert_int_equal(rep_expected_sync_ms(&t), 30000);
     rep_sync_times_add(&t, 60001, 1, false);
@@ -52,7 +73,9 @@ static void a_leader_allows_for_its_own_syncs_and_then_for_its_followers(void **
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slow_sync_is_remembered_for_two_periods),
+        cmocka_unit_test(one_slow_sync_counts_until_the_next_one),
+        cmocka_unit_test(syncs_that_were_slow_together_count_as_one),
+        cmocka_unit_test(repeated_slow_syncs_are_remembered_for_two_periods),
         cmocka_unit_test(a_sync_that_has_hung_counts_until_the_next_one),
         cmocka_unit_test(a_slow_voter_counts_only_if_a_majority_needs_it),
         cmocka_unit_test(a_leader_allows_for_its_own_syncs_and_then_for_its_followers),
