@@ -177,11 +177,18 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
     struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
     /* A record follows its events. */
     struct esdb_query records = es_erasures_query(from > q->from_position ? from : q->from_position);
-    esdb_cursor *c;
     records.types = &type;
     records.type_count = 1;
     records.to_position = to;
-    int rc = es_cursor_open(db, &records, NULL, &c, err);
+    return es_removals_among(db, &records, streams, q, fn, context, err);
+}
+
+int es_removals_among(esdb *db, const struct esdb_query *records, struct es_stream_filter *streams,
+                      const struct esdb_query *q,
+                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
+                      struct esdb_error *err) {
+    esdb_cursor *c;
+    int rc = es_cursor_open(db, records, NULL, &c, err);
     if (rc < 0)
         return rc;
     while (rc == 0) {
@@ -193,7 +200,7 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
             break;
         if (next < 0 && next != ESDB_ECORRUPT)
             rc = es_fail(err, next, "%s", why.text);
-        else if (next == 0 && read_news(&e, records.from_position, &r) && overlaps(&r, q) &&
+        else if (next == 0 && read_news(&e, records->from_position, &r) && overlaps(&r, q) &&
                  es_stream_filter_wants(streams, r.stream))
             rc = fn(context, &r, err);
     }

@@ -48,6 +48,12 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err);
 
+/* The same for the removals that a query of "$meta:" streams finds. */
+int es_removals_among(esdb *db, const struct esdb_query *records, struct es_stream_filter *streams,
+                      const struct esdb_query *q,
+                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
+                      struct esdb_error *err);
+
 /* Returns ESDB_EINCOMPLETE if such a removal was recorded at or after the position `from`, and before `end`. */
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
                       uint64_t end, struct esdb_error *err);

@@ -7,14 +7,19 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
+#include "libcore/base/pool.h"
 #include "libcore/filter/union.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/query/truncation_end.h"
+
+#define MAY_BE_INCOMPLETE "so the result may be incomplete, if any of them matched the filters"
 
 struct search {
     esdb *db;
@@ -23,11 +28,21 @@ struct search {
     struct esdb_query range; /* its as_of is a position of the store */
 };
 
-/* The store does not know what removed events contained, so it cannot tell whether they would have passed a filter. */
-static const char *effect_on_result(const struct esdb_query *range) {
-    if (esdb_query_has_filter(range) || range->flags & ESDB_INVERT)
-        return "so the result may be incomplete, if any of them matched the filters";
-    return "so the result covers only the remaining ones";
+static bool names_stream(const struct esdb_query *q, struct esdb_text stream) {
+    for (size_t i = 0; i < q->stream_count; i++)
+        if (fmt_text_equal(q->streams[i], stream))
+            return true;
+    return false;
+}
+
+/* The store does not know what removed events contained, so it cannot tell whether they would have passed a filter. The user may
+ * know that their stream has no such events. */
+static const char *effect_on_result(const struct esdb_query *range, struct esdb_text stream) {
+    if (!esdb_query_has_filter(range) && !(range->flags & ESDB_INVERT))
+        return "so the result covers only the remaining ones";
+    if (names_stream(range, stream))
+        return MAY_BE_INCOMPLETE;
+    return MAY_BE_INCOMPLETE "; to leave this stream out, name the streams that you need";
 }
 
 /* ---- what retention has removed ---- */
@@ -38,7 +53,7 @@ static int check_archive(const struct search *s, const struct es_removal *r, str
         return rc;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
                           "events in the selected range were deleted with their archives, %s",
-                          effect_on_result(&s->range));
+                          effect_on_result(&s->range, r->stream));
 }
 
 static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
@@ -55,21 +70,25 @@ static int check_removal(void *context, const struct es_removal *r, struct esdb_
     if (r->archived)
         s->check->found = is_own ? ES_ARCHIVED_IN_STORE : ES_ARCHIVED_ELSEWHERE;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream, "retention has removed events in the selected range, %s",
-                          effect_on_result(&s->range));
+                          effect_on_result(&s->range, r->stream));
 }
 
 /* ---- what was truncated on request ---- */
 
-int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombstone_kind kind,
-                            int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err), void *context,
-                            struct esdb_error *err) {
-    const struct esdb_text type = fmt_text(fmt_tombstone_type(kind));
-    struct esdb_query records = es_erasures_query(q->from_position); /* a tombstone follows its events */
-    records.types = &type;
+/* The result refers to *type. */
+static struct esdb_query tombstones_query(const struct esdb_query *range, const struct esdb_text *type) {
+    struct esdb_query records = es_erasures_query(range->from_position); /* a tombstone follows its events */
+    records.types = type;
     records.type_count = 1;
-    records.since_us = q->since_us;
-    records.to_position = q->as_of;
+    records.to_position = range->as_of;
+    return records;
+}
+
+static int each_record_since(esdb *db, struct esdb_query records, uint64_t since_us,
+                             int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err),
+                             void *context, struct esdb_error *err) {
     esdb_cursor *c = NULL;
+    records.since_us = since_us;
     int rc = esdb_cursor_resume(db, &records, NULL, 0, &c, err);
     while (rc == 0) {
         struct esdb_error why = {0};
@@ -86,12 +105,24 @@ int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombs
     return rc < 0 ? rc : 0;
 }
 
+int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombstone_kind kind,
+                            int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err), void *context,
+                            struct esdb_error *err) {
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(kind));
+    return each_record_since(db, tombstones_query(q, &type), q->since_us, fn, context, err);
+}
+
+static bool ends_before_range(const struct esdb_event *truncation, const struct esdb_query *q) {
+    struct es_truncation_end end;
+    return es_truncation_end_read(truncation, &end) && (end.position < q->from_position || end.epoch_us < q->since_us);
+}
+
 static bool find_trace(esdb *db, struct esdb_text stream, uint64_t version, struct es_event_trace *out) {
     return es_stream_trace(db, stream, version, out, NULL) == 0 && out->checksum != 0;
 }
 
-/* Returns whether the range may include one of the versions first .. last. A truncation does not record where they were,
- * so after compaction only the event that follows them limits their positions and times. */
+/* Returns whether the range may include one of the versions first .. last, judging by the stream itself. After compaction, only
+ * the event that follows them limits their positions and times. */
 static bool may_reach(esdb *db, const struct esdb_query *q, struct esdb_text stream, uint64_t first, uint64_t last) {
     struct es_event_trace t;
     if (last < q->from_version || first > q->to_version)
@@ -111,7 +142,7 @@ static int check_truncation(void *context, const struct esdb_event *e, struct es
     uint64_t before;
     int64_t passed = -1; /* the last version before the range */
     if (es_removal_read(e, &by_retention) || !es_json_number(e->data, "truncated_before", &before) ||
-        !es_stream_filter_wants(&s->streams, stream))
+        !es_stream_filter_wants(&s->streams, stream) || ends_before_range(e, &s->range))
         return 0;
     int rc = es_tombstones_of(s->db, stream, s->range.as_of + 1, &now, err);
     if (rc == 0 && s->range.from_position > 0)
@@ -120,26 +151,82 @@ static int check_truncation(void *context, const struct esdb_event *e, struct es
         !may_reach(s->db, &s->range, stream, es_stream_begin(stream, &now), before - 1))
         return rc;
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
-                          effect_on_result(&s->range));
+                          effect_on_result(&s->range, stream));
+}
+
+/* ---- which records to search ---- */
+
+/* Adds the "$meta:" streams of the selected streams that begin like the pattern to an array of texts. False: that has failed. */
+static bool list_meta_streams(struct search *s, struct esdb_text pattern, struct es_pool *memory,
+                              struct es_buffer *list) {
+    struct esdb_text prefix = {pattern.at, 0}, *names;
+    char room[FMT_NAME_ROOM];
+    size_t count;
+    while (prefix.len < MIN(pattern.len, FMT_STREAM_ID_MAX) && !strchr("*?\\", prefix.at[prefix.len]))
+        prefix.len++;
+    if (es_stream_names(s->db, fmt_name_join(room, FMT_META_PREFIX, prefix), &names, &count, NULL) < 0)
+        return false;
+    bool is_listed = true;
+    for (size_t i = 0; is_listed && i < count; i++) {
+        if (!es_stream_filter_wants(&s->streams, fmt_name_after(names[i], FMT_META_PREFIX)))
+            continue;
+        is_listed = es_pool_keep(memory, &names[i]) == 0 && es_buffer_add(list, &names[i], sizeof *names) == 0;
+    }
+    free(names);
+    return is_listed;
+}
+
+static int count_down(void *context, const struct esdb_event *e) {
+    size_t *left = context;
+    (void)e;
+    return --*left == 0 ? ESDB_END : 0;
+}
+
+static bool has_at_least(esdb *db, const struct esdb_query *records, size_t count) {
+    if (count > 0)
+        (void)es_each_event(db, records, count_down, &count, NULL);
+    return count == 0;
+}
+
+/* Limits the query to the "$meta:" streams of the selected streams, unless the whole store has fewer records than there are such
+ * streams. Either way, the cost follows the selection. The query then refers to `memory` and `list`. */
+static void narrow_to_selected(struct search *s, struct esdb_query *records, struct es_pool *memory,
+                               struct es_buffer *list) {
+    if (s->range.flags & (ESDB_ALL | ESDB_REGEX))
+        return;
+    for (size_t i = 0; i < s->range.stream_count; i++)
+        if (!list_meta_streams(s, s->range.streams[i], memory, list))
+            return;
+    const size_t count = list->len / sizeof *records->streams;
+    if (!has_at_least(s->db, records, count))
+        return;
+    records->streams = (const void *)list->at;
+    records->stream_count = count;
+    records->flags |= ESDB_LITERAL | ES_MAY_SKIP;
 }
 
 /* ---- the question ---- */
 
-/* Returns false if no stream that begins like one of the query's has a tombstone. */
-static bool may_have_tombstones(esdb *db, const struct esdb_query *q) {
-    for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_ALL | ESDB_REGEX)); i++) {
-        struct esdb_text prefix = {q->streams[i].at, 0}, *names;
-        char room[FMT_NAME_ROOM];
-        size_t count;
-        while (prefix.len < MIN(q->streams[i].len, FMT_STREAM_ID_MAX) && !strchr("*?\\", prefix.at[prefix.len]))
-            prefix.len++;
-        if (es_stream_names(db, fmt_name_join(room, FMT_META_PREFIX, prefix), &names, &count, NULL) < 0)
-            return true;
-        free(names);
-        if (count > 0)
-            return true;
-    }
-    return q->flags & (ESDB_ALL | ESDB_REGEX);
+static int check_records(struct search *s, const struct esdb_query *records, struct esdb_error *err) {
+    int rc = 0;
+    if (!s->check->only_truncations)
+        rc = es_removals_among(s->db, records, &s->streams, &s->range, check_removal, s, err);
+    if (rc == 0 && !s->check->is_archive_deleted && !s->check->only_archived)
+        rc = each_record_since(s->db, *records, s->range.since_us, check_truncation, s, err);
+    return rc;
+}
+
+static int search_truncations(struct search *s, struct esdb_error *err) {
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
+    struct esdb_query records = tombstones_query(&s->range, &type);
+    struct es_pool memory = {0};
+    struct es_buffer list = {0};
+    if (s->check->is_for_append)
+        narrow_to_selected(s, &records, &memory, &list);
+    const int rc = records.stream_count > 0 ? check_records(s, &records, err) : 0;
+    es_buffer_release(&list);
+    es_pool_release(&memory);
+    return rc;
 }
 
 static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
@@ -150,7 +237,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
         return rc;
     if (es_head_tombstones(db, 0, &tombstones_end)) /* the later events may have no index yet, and need no search */
         end = MIN(end, tombstones_end);
-    if (end <= q->from_position || q->limit == 0 || (check->is_for_append && !may_have_tombstones(db, q)))
+    if (end <= q->from_position || q->limit == 0)
         return 0;
     s.range.as_of = MIN(q->as_of, end - 1);
     /* A line is logged before it is appended, so what was appended before this time was not asked for. */
@@ -159,10 +246,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
     rc = es_stream_filter_init(&s.streams, q, err);
     if (rc < 0)
         return rc;
-    if (!check->only_truncations)
-        rc = es_removals_each(db, &s.streams, &s.range, 0, s.range.as_of, check_removal, &s, err);
-    if (rc == 0 && !check->is_archive_deleted && !check->only_archived)
-        rc = es_range_each_tombstone(db, &s.range, FMT_TOMBSTONE_TRUNCATED, check_truncation, &s, err);
+    rc = search_truncations(&s, err);
     es_stream_filter_release(&s.streams);
     return rc;
 }

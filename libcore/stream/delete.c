@@ -18,6 +18,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/query/truncation_end.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
 #include "libcore/stream/origin.h"
@@ -224,6 +225,8 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
         es_erased_event_put(&s->event, &metadata);
     else if (c->by_retention)
         put_removal(c, s, &metadata);
+    else if (l->kind == FMT_TOMBSTONE_TRUNCATED)
+        es_truncation_end_put(c->db, c->stream, l->truncated_before, &metadata);
     struct esdb_new_event e = {.stream_id = meta, .event_type = fmt_text(fmt_tombstone_type(l->kind)), .system = true};
     rc = es_batch_add_written(b, e, &data, &metadata, err);
     return rc == 0 && l->kind == FMT_TOMBSTONE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;

@@ -127,3 +127,40 @@ at_terminal() { script -qec "$1" /dev/null </dev/null; }
     assert_output --partial '"exit_status":3'
     refute_output --partial removed-events
 }
+
+NAME_STREAMS='name the streams that you need'
+
+# book STATUS PARAMETERS: a strict append with a condition that no event matches.
+book() {
+    expect "$1" POST "/streams/new?strict&$2" --url-query 'fail-if=[{"types":["Booked"]}]' --json '{"event_type":"T"}'
+}
+
+@test "a filter cannot rule out removed events, so the message says to name the streams, which helps" {
+    expire
+    run -9 esdb-read --strict --all -t Enrolled --since -1d
+    assert_output --partial "$NAME_STREAMS"
+    assert_empty_stderr esdb-read --strict other -t Enrolled --since -1d
+    run -9 esdb-read --strict course-a -t Enrolled --since -1d
+    refute_output --partial "$NAME_STREAMS"
+    start_server
+    book 409 after=-1
+    grep -q "$NAME_STREAMS" body
+    book 200 fail-if-stream=other
+}
+
+@test "fail-if finds the removals of its streams, whether few or many of them were deleted" {
+    expire
+    events 2 cut | esdb-append -q
+    esdb-stream truncate --before 1 cut
+    start_server
+    for n in 1 2 3; do
+        esdb-append -q -t T --no-data course-old-$n
+        esdb-stream delete course-old-$n
+        book 200 'fail-if-stream=course-old-*'
+        book 200 'fail-if-stream=c*-1&fail-if-stream=course'
+        book 409 'fail-if-stream=course-*'
+        grep -q "$REMOVED" body
+        book 409 'fail-if-stream=course-old-*&fail-if-stream=cut'
+        grep -q 'cut: events before version 1 were truncated' body
+    done
+}
