@@ -323,7 +323,7 @@ static int open_store(const struct parsed *p, esdb **out) {
         return status;
     esdb_set_checking(*out, cmd_has("check"));
     if (p->request.has_timeout && cmd_has("follow") && p->request.timeout_ms > ES_USUAL_WAIT_MS)
-        cmd_wait_up_to(p->request.timeout_ms); /* no signal would end the store's own time-out */
+        cmd_wait_up_to(p->request.timeout_ms);
     else if (p->request.has_timeout)
         esdb_set_lock_timeout(*out, (int)p->request.timeout_ms);
     return 0;
@@ -331,6 +331,9 @@ static int open_store(const struct parsed *p, esdb **out) {
 
 /* A command of a subscription waits like the subscription, because its failures would park the event. */
 static void choose_waits(const struct parsed *p) {
+    cmd_wait_as_configured();
+    if (p->request.has_timeout && !cmd_has("follow"))
+        cmd_wait_until_second_signal();
     if (p->request.has_timeout || cmd_has("commands") || cmd_has("dry-run"))
         return;
     if (cmd_has("follow") || fmt_text(getenv("ESDB_SUBSCRIPTION")).len > 0)

@@ -1,6 +1,7 @@
 /* esdb-proof: signs checkpoints of a store's history, verifies it against them, and proves single events. */
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
+#include "cmd/options/long_running.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/consistency.h"
 #include "libcore/proof/proofs.h"
@@ -183,6 +184,7 @@ int main(int argc, char **argv) {
 
     cmd_begin(&tool, &args, argc, argv);
     take_arguments(&args);
+    cmd_wait_as_configured();
     int status = request.action == CHECK ? 0 : cmd_open_directory(modes[request.action], &db);
     if (status != 0)
         return cmd_finish(status);

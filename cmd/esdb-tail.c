@@ -229,6 +229,8 @@ int main(int argc, char **argv) {
     if (cmd_tail_follows(&t) &&
         !cmd_client_variable("MAY_MOVE")) /* such a client would rather begin at another address */
         cmd_wait_long();
+    else
+        cmd_wait_as_configured();
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
     if (t.executes && cmd_output_given())

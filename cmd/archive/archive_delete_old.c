@@ -9,8 +9,8 @@
 #include "libcore/archive/archive_set.h"
 #include "libcore/archive/archive_wait.h"
 #include "libcore/base/each.h"
-#include "libcore/base/long_wait.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/wait.h"
 #include "libcore/index/time_search.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
@@ -94,12 +94,14 @@ static int open_location(struct run *run, const char *directory, int wait_ms, es
                          struct esdb_error *err) {
     const unsigned flags = run->r->dry_run ? ESDB_READ : ESDB_APPEND;
     int rc = directory && !run->r->archive ? es_archive_check_inherited(run->db, directory, err) : 0;
+    const bool were_fixed = es_fix_wait_limits(true);
     esdb_set_lock_timeout(run->db, wait_ms);
     if (rc == 0 && run->r->archive)
         rc = esdb_archive_open(run->db, directory, flags, out, err);
     else if (rc == 0)
         rc = es_archive_open_checked(run->db, directory, flags, out, err);
     esdb_set_lock_timeout(run->db, ES_USUAL_WAIT_MS);
+    es_fix_wait_limits(were_fixed);
     return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "libcore/backup/comparing.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/ops/own_node.h"
 
@@ -23,7 +24,9 @@ void cmd_backup_tell_places(esdb *db) {
 /* Makes the events of a killed writer visible. Events that another process is still syncing have not been acknowledged, so a backup
  * is complete without them. */
 static int include_left_events(esdb *db, struct esdb_error *err) {
+    const bool were_fixed = es_fix_wait_limits(true);
     const int rc = esdb_confirm(db, CONFIRM_MS, err);
+    es_fix_wait_limits(were_fixed);
     return rc == ESDB_EUNAVAILABLE && es_lock_is_held(db, ES_LOCK_SYNC) ? 0 : rc;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/options/abbreviations.h"
+#include "cmd/options/long_running.h"
 #include "cmd/options/program_arguments.h"
 #include "cmd/output/pager.h"
 #include "cmd/process/served.h"
@@ -75,6 +76,7 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
 }
 
 int cmd_open_store(unsigned flags, esdb **out) {
+    cmd_wait_as_configured();
     if (cmd_store_is_remote() && cmd_can_run_remotely())
         return cmd_run_remotely(flags & ESDB_APPEND);
     int status = cmd_open_directory(flags, out);

@@ -141,11 +141,12 @@ static bool return_to_overtaken(void) {
     return false;
 }
 
-static bool waits_longer(const struct cmd_attempts *a, uint64_t now, const struct esdb_error *why) {
-    const struct es_wait wait = {a->began_ms ? a->began_ms : a->first_ms, a->retry_ms};
+/* Unlimited attempts have a message of their own. */
+static bool goes_on(const struct cmd_attempts *a, const struct esdb_error *why) {
+    const struct es_wait wait = {.began_ms = a->began_ms ? a->began_ms : a->first_ms, .limit_ms = a->retry_ms};
 
-    return now - wait.began_ms >= wait.timeout_ms &&
-           es_wait_longer(&wait, "%s", why->code != 0 ? why->text : "no server is available");
+    return a->retry_ms == UINT64_MAX ||
+           es_wait_goes_on(&wait, "%s", why->code != 0 ? why->text : "no server is available");
 }
 
 bool cmd_try_again(struct cmd_attempts *a, const struct esdb_error *why) {
@@ -156,7 +157,7 @@ bool cmd_try_again(struct cmd_attempts *a, const struct esdb_error *why) {
     addresses[current].is_identified = false;
     if (cmd_stopped)
         return false;
-    a->is_over = a->is_over || (!waits_longer(a, now, why) && is_time_up(a, now - a->first_ms));
+    a->is_over = a->is_over || (!goes_on(a, why) && is_time_up(a, now - a->first_ms));
     if (a->is_over)
         return return_to_overtaken();
     if (a->failures % count == 0) {

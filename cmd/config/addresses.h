@@ -3,7 +3,7 @@
 #define CMD_CONFIG_ADDRESSES_H
 
 #include "cmd/process/process.h"
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 
 #define CMD_ADDRESSES_MAX 32
 #define CMD_RETRY_MS ES_USUAL_WAIT_MS /* how long to try again after a failure, unless --timeout says otherwise */

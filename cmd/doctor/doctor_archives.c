@@ -71,7 +71,8 @@ static void report_doubt(struct doctor *d) {
         f.text = "some were not found, and may be on the disk that is not mounted";
     } else {
         f.text = "this node lacks archives, and not all other nodes have said what they have";
-        f.advice = "Run esdb-doctor again when all nodes are running and can be reached.";
+        f.advice =
+            "Run esdb-doctor again when all nodes are running and can be reached, and none is busy copying archives.";
     }
     d->may_need_backup = true;
     cmd_doctor_report(d, f);
@@ -198,6 +199,7 @@ void cmd_doctor_archives(struct doctor *d) {
     struct es_archive_audit audit;
     struct esdb_error err = {0};
     d->audit.asks_nodes = d->figures.replication == ES_DAEMON_ANSWERS; /* otherwise it would wait for the daemon */
+    d->audit.only_probes_nodes = true;
     const int rc = es_archive_audit(d->db, &d->audit, &audit, &err);
     if (rc == 0)
         report_audit(d, &audit);

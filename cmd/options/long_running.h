@@ -1,9 +1,16 @@
-/* long_running.h: how a tool declares that it runs for long, and so waits for long (libcore/base/long_wait.h). */
+/* long_running.h: how long a tool waits, and what a signal does to its waits (libcore/base/wait.h). */
 #ifndef CMD_OPTIONS_LONG_RUNNING_H
 #define CMD_OPTIONS_LONG_RUNNING_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+/* From now on, a configured time-out lengthens shorter waits, and a person is told about long ones. A signal that the tool catches ends
+ * a wait once that has lasted five seconds, which leaves time to save its work. Does nothing after one of the functions below. */
+void cmd_wait_as_configured(void);
+
+/* For an import whose store has a time-out from the user: after a signal it says that it waits on, until a second one. */
+void cmd_wait_until_second_signal(void);
 
 /* From now on, waits last ten minutes, or as long as the environment or the configuration says. While the calling thread waits, it
  * feeds the watchdog of the service manager. */

@@ -94,6 +94,7 @@ static void describe_client(struct es_buffer *b) {
         cmd_add_option(b, "output", format);
     if (timeout && waits && !cmd_was_given("timeout"))
         cmd_add_option(b, "timeout", timeout);
+    cmd_add_variable(b, "TIMEOUT", timeout);
     cmd_add_variable(b, "ADDRESS", cmd_address()->text);
     cmd_add_variable(b, "WIDTH", out->terminal ? width : NULL);
     cmd_add_variable(b, "PAGED", cmd_pager_threshold() > 0 ? paged : NULL);

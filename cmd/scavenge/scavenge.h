@@ -29,6 +29,7 @@ struct cmd_written {
 
 /* The compactions of a run, which are reported together. */
 struct cmd_compactions {
+    uint64_t usable_before; /* es_usable_space() */
     struct esdb_compaction sum;
     int rc; /* of the last one, like err and sum.left */
     struct esdb_error err;
@@ -46,7 +47,7 @@ void cmd_measure_cuts(esdb *db, const struct cmd_scavenge_request *q, esdb_plan 
 
 void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current, struct cmd_compactions *c);
 
-/* Compacts once, and prints what that did. Returns the library's result, for the next function. */
+/* Compacts once, prints what that did, and waits for the space on a full disk. Returns the library's result, for the next function. */
 int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current,
                          struct esdb_error *err);
 

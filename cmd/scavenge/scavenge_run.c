@@ -135,6 +135,15 @@ void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archiv
     c->sum.left = done.left;
 }
 
+/* Much less than a segment is no sign of a reader. */
+static void await_space(esdb *db, const struct cmd_compactions *c) {
+    cmd_out_flush(cmd_stdout());
+    if (es_await_freed_space(db, &c->sum, c->usable_before) > c->sum.bytes_before / c->sum.segments / 2)
+        cmd_message(
+            "the disk is nearly full, and the space of the replaced segments is not free yet; a reader probably still "
+            "has them open (lsof +L1 lists such files), and frees the space when it continues or ends");
+}
+
 static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c) {
     if (c->rc == 0 || esdb_exit_status(c->rc) == ES_EXIT_INCOMPLETE || c->sum.segments > 0)
         cmd_show_compaction(q, &c->sum);
@@ -142,15 +151,13 @@ static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, c
         cmd_message("%llu segments were not compacted", (unsigned long long)c->sum.left);
     if (c->rc == 0 && !q->quiet)
         cmd_remind_of_merging(db);
-    if (c->rc == 0 && es_needs_freed_space(db, &c->sum)) {
-        cmd_out_flush(cmd_stdout());
-        es_await_freed_space(db);
-    }
+    if ((c->rc == 0 || c->rc == -ENOSPC) && c->sum.segments > 0)
+        await_space(db, c);
 }
 
 int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool are_archives_current,
                          struct esdb_error *err) {
-    struct cmd_compactions c = {0};
+    struct cmd_compactions c = {.usable_before = es_usable_space(db)};
     cmd_compact(db, q, are_archives_current, &c);
     finish_compactions(db, q, &c);
     *err = c.err;
@@ -310,7 +317,7 @@ static int carry_out_with_estimate(esdb *db, const struct cmd_scavenge_request *
 /* Compacts, and then takes the step for size limits, if there is one. `status` is that of the run so far. */
 static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
                    int (*size_step)(esdb *, const struct cmd_scavenge_request *, struct cmd_compactions *)) {
-    struct cmd_compactions c = {0};
+    struct cmd_compactions c = {.usable_before = es_usable_space(db)};
     struct esdb_error reported = {0};
     const int archived = q->where ? forget_archived(db, q->where, &reported) : 0;
     cmd_compact(db, q, false, &c);

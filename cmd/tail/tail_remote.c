@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/options/config_options.h"
 #include "cmd/options/long_running.h"
 #include "cmd/output/cloudevents.h"
 #include "cmd/process/notify.h"
@@ -29,6 +28,8 @@ struct following {
     char claim[TAIL_CLAIM_ROOM]; /* "": none */
     struct es_buffer held;       /* packets since the last bookmark */
     bool is_established;         /* a run has begun to follow */
+    bool was_served;             /* a run has begun to follow, or to stand by */
+    uint64_t began_ms;
     bool can_continue, is_interrupted, is_stopping;
 
     char input[4096]; /* with --ack stdin and --pull */
@@ -53,6 +54,7 @@ static void release_held(struct following *f) {
 }
 
 static void renew_attempts(struct following *f) {
+    f->was_served = true;
     f->attempts = (struct cmd_attempts){.retry_ms = cmd_tail_follows(f->t) ? UINT64_MAX : CMD_RETRY_MS};
 }
 
@@ -106,7 +108,6 @@ static int begin(struct following *f) {
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "STAY_STOPPED", f->is_established ? NULL : getenv("ESDB_STAY_STOPPED"));
-    cmd_add_variable(&request, "TIMEOUT", cmd_configured_timeout());
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
     f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
@@ -180,13 +181,21 @@ static bool is_worth_another(const struct following *f, int rc) {
     return rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN || (rc == ESDB_EDENIED && f->run.id[0]);
 }
 
+/* A signal is the normal end of a follower, also of one that a server is just starting, but not of one that has only waited. */
+static int conclude_after_signal(const struct following *f) {
+    if (f->was_served || (f->run.id[0] && es_monotonic_ms() - f->began_ms < ES_USUAL_WAIT_MS))
+        return 0;
+    cmd_message("%s: stopped before the store was available; no events were read", cmd_address()->text);
+    return ES_EXIT_UNAVAILABLE;
+}
+
 static int conclude(struct following *f, int rc) {
     if (rc == ESDB_END) {
         release_held(f);
         return f->run.status;
     }
     if (cmd_stopped)
-        return 0;
+        return conclude_after_signal(f);
     return cmd_report(rc == ESDB_EUNKNOWN ? ESDB_EUNAVAILABLE : rc, &f->run.err);
 }
 
@@ -194,6 +203,7 @@ int cmd_tail_remote(struct tail *t) {
     struct following f = {
         .t = t,
         .attempts = {.retry_ms = cmd_tail_follows(t) ? (uint64_t)cmd_first_timeout_ms() : CMD_RETRY_MS},
+        .began_ms = es_monotonic_ms(),
         .can_continue = true,
         .passes_input = t->acks_by_stdin || t->pull};
     int rc, status = t->executes ? es_follower_check_command(&t->o) : 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "libcore/append/append.h"
+#include "libcore/base/wait.h"
 #include "libcore/batch/parts.h"
 #include "libcore/index/live.h"
 #include "libcore/log/lock.h"
@@ -254,8 +255,11 @@ static int withdraw(esdb *db, int rc, struct esdb_error *err) {
     es_combine_finish(db);
     if (is_withdrawn)
         return rc;
-    uint64_t until = es_monotonic_ms() + GRACE_MS + (uint64_t)db->lock_timeout_ms;
-    while (!is_answered(db) && es_monotonic_ms() < until)
+    const struct es_wait wait = {.began_ms = es_monotonic_ms(),
+                                 .limit_ms = GRACE_MS + (uint64_t)db->lock_timeout_ms,
+                                 .grace_ms = GRACE_MS,
+                                 .is_fixed = true};
+    while (!is_answered(db) && es_wait_goes_on(&wait, "%s: another process is still writing these events", db->path))
         es_sleep_ms(1);
     if (!is_answered(db)) {
         es_combine_leave(db); /* the combiner that took it may resume some day, and answer */

@@ -9,7 +9,7 @@
 #include "libcore/append/append.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/base/error.h"
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
@@ -28,7 +28,8 @@ struct call {
     struct es_wait wait;
     bool is_long; /* the time-out was extended: the deadline then applies only to sending */
     uint64_t deadline;
-    bool asks; /* a question */
+    bool asks;              /* a question */
+    bool is_plain_question; /* the daemon may be working on it all the time, so only the deadline ends it */
     enum es_patience patience;
     uint64_t check_at;         /* when to check the node, unless it just waits */
     struct esdb_error trouble; /* why it has given up; code 0: it has not */
@@ -39,9 +40,11 @@ static void schedule_check(struct call *c) {
 }
 
 static void begin_call(struct call *c, int timeout_ms, bool asks, enum es_patience patience) {
-    c->wait = (struct es_wait){es_monotonic_ms(), (uint64_t)timeout_ms};
+    c->wait = es_wait_begin((uint64_t)timeout_ms);
+    c->wait.is_fixed |= patience == ES_GIVES_UP;
+    c->is_plain_question = false;
     c->is_long = false;
-    c->deadline = c->wait.began_ms + c->wait.timeout_ms;
+    c->deadline = c->wait.began_ms + c->wait.limit_ms;
     c->asks = asks;
     c->patience = patience;
     c->trouble.code = 0;
@@ -55,8 +58,15 @@ static void say_why(const esdb *db, struct call *c, const char *why) {
 
 /* ---- long waits ---- */
 
-static bool waits_longer(const esdb *db, const struct call *c) {
-    return es_wait_longer(&c->wait, "%s: the cluster has not answered yet", db->path);
+static bool goes_on(const esdb *db, const struct call *c) {
+    return es_wait_goes_on(&c->wait, "%s: the cluster has not answered yet", db->path);
+}
+
+/* Returns whether to give up before the deadline. What happens after it is for extend() to decide. */
+static bool is_cut_short(const esdb *db, const struct call *c) {
+    if (c->is_plain_question || c->patience == ES_GIVES_UP || es_monotonic_ms() >= c->deadline)
+        return false;
+    return !goes_on(db, c) && es_monotonic_ms() < c->deadline;
 }
 
 /* Returns whether a call that has ended with rc gets another attempt. Nothing is sent until the node has its daemon and its leader,
@@ -64,16 +74,16 @@ static bool waits_longer(const esdb *db, const struct call *c) {
 static bool extend(esdb *db, struct call *c, int rc) {
     /* A leader knows only a lower bound of the deadline. After a delay between the nodes, it gives up seconds too early. */
     bool has_timed_out = c->is_long || rc == ESDB_EUNKNOWN || es_monotonic_ms() >= c->wait.began_ms + AT_ONCE_MS;
-    if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUNKNOWN) || !has_timed_out || c->patience == ES_GIVES_UP)
+    if ((rc != ESDB_EUNAVAILABLE && rc != ESDB_EUNKNOWN) || !has_timed_out || !es_wait_is_lengthened(&c->wait))
         return false;
     do {
-        if (!waits_longer(db, c) || es_check_directory(db, NULL) < 0)
+        if (!goes_on(db, c) || es_check_directory(db, NULL) < 0)
             return false;
         es_sleep_ms(SLICE_MS);
     } while (es_check_node(db, ES_NODE_LONG_SILENCE_MS, NULL) < 0);
     c->is_long = true;
     c->patience = ES_WAITS;
-    c->deadline = es_monotonic_ms() + c->wait.timeout_ms;
+    c->deadline = es_monotonic_ms() + c->wait.limit_ms;
     return true;
 }
 
@@ -81,7 +91,7 @@ static bool extend(esdb *db, struct call *c, int rc) {
  * attempt of the usual length. */
 static uint32_t time_left_ms(const struct call *c, uint64_t now) {
     if (c->is_long)
-        return (uint32_t)es_long_wait_left_ms(&c->wait);
+        return (uint32_t)es_wait_left_ms(&c->wait);
     return (uint32_t)(c->deadline > now ? c->deadline - now : 0);
 }
 
@@ -90,8 +100,8 @@ static ssize_t receive_in_long_wait(const esdb *db, struct call *c, void *at, si
     ssize_t n;
     do {
         n = es_receive_some(db->daemon, at, room, es_monotonic_ms() + SLICE_MS);
-    } while (n == -ETIMEDOUT && waits_longer(db, c));
-    c->deadline = es_monotonic_ms() + (n > 0 ? c->wait.timeout_ms : 0);
+    } while (n == -ETIMEDOUT && goes_on(db, c));
+    c->deadline = es_monotonic_ms() + (n > 0 ? c->wait.limit_ms : 0);
     return n;
 }
 
@@ -119,7 +129,7 @@ static int connect_daemon(esdb *db, struct call *c, struct esdb_error *err) {
         if (fd == -EACCES || fd == -EPERM)
             return es_fail(err, ESDB_EDENIED, "%s/" ES_SOCKET ": %s", db->path, esdb_strerror(fd));
         bool may_pass = fd == -ECONNREFUSED || fd == -ENOENT || fd == -EAGAIN;
-        if (!may_pass || c->patience == ES_GIVES_UP || es_monotonic_ms() >= c->deadline)
+        if (!may_pass || c->patience == ES_GIVES_UP || es_monotonic_ms() >= c->deadline || is_cut_short(db, c))
             return unavailable(db, fd, c->asks, err);
         if (c->patience == ES_WAITS_AND_SAYS && fd != -EAGAIN && es_monotonic_ms() >= c->check_at)
             say_why(db, c, NOT_RUNNING);
@@ -156,7 +166,7 @@ static ssize_t receive_first(esdb *db, struct call *c, void *at, size_t room, ui
         return receive_in_long_wait(db, c, at, room);
     while (c->patience != ES_WAITS && c->check_at < c->deadline) {
         ssize_t n = es_receive_some(db->daemon, at, room, c->check_at);
-        if (n != -ETIMEDOUT)
+        if (n != -ETIMEDOUT || is_cut_short(db, c))
             return n;
         struct esdb_error why = {0};
         int rc = es_check_node(db, c->patience == ES_GIVES_UP ? ES_NODE_SILENCE_MS : ES_NODE_LONG_SILENCE_MS, &why);
@@ -167,6 +177,11 @@ static ssize_t receive_first(esdb *db, struct call *c, void *at, size_t room, ui
         if (rc < 0)
             say_why(db, c, why.text);
         schedule_check(c);
+    }
+    for (uint64_t until; (until = es_monotonic_ms() + SLICE_MS) < c->deadline;) {
+        ssize_t n = es_receive_some(db->daemon, at, room, until);
+        if (n != -ETIMEDOUT || is_cut_short(db, c))
+            return n;
     }
     return es_receive_some(db->daemon, at, room, latest);
 }
@@ -262,7 +277,8 @@ int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receip
             continue;
         if (rc == ES_WIRE_BUSY)
             rc = why.code = ESDB_EUNAVAILABLE;
-        if ((gone && es_monotonic_ms() < c.deadline && c.patience != ES_GIVES_UP) || extend(db, &c, rc)) {
+        if ((gone && es_monotonic_ms() < c.deadline && c.patience != ES_GIVES_UP && !is_cut_short(db, &c)) ||
+            extend(db, &c, rc)) {
             if (rc == ESDB_EUNKNOWN && !repeated) {
                 unknown = why;
                 r.flags |= flags & by_id ? 0 : ESDB_IDEMPOTENT;
@@ -345,6 +361,7 @@ static int ask(esdb *db, const char *question, struct call *c, uint64_t grace, c
 int esdb_cluster_ask(esdb *db, const char *question, char **answer, struct esdb_error *err) {
     struct call c;
     begin_call(&c, db->lock_timeout_ms, true, ES_WAITS);
+    c.is_plain_question = true;
     return ask(db, question, &c, 0, answer, err);
 }
 
@@ -356,7 +373,7 @@ int esdb_confirm(esdb *db, int timeout_ms, struct esdb_error *err) {
         return rc < 0 ? rc : es_horizon_settle(db, timeout_ms, err);
     }
     begin_call(&c, timeout_ms, true, db->patience);
-    for (;; timeout_ms = (int)es_long_wait_left_ms(&c.wait)) {
+    for (;; timeout_ms = (int)es_wait_left_ms(&c.wait)) {
         struct esdb_error why = {0};
         snprintf(question, sizeof question, "confirm %d", timeout_ms);
         int rc = ask(db, question, &c, GRACE_MS, &answer, &why);

@@ -4,7 +4,7 @@
 
 #include "libcore/append/append.h"
 #include "libcore/append/remote.h"
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/seams.h"
@@ -138,12 +138,11 @@ static int roll_now(esdb *db, struct es_tail *tail, struct esdb_error *err) {
 
 /* ESDB_PAUSED: the time is over. */
 static int await_frame(esdb *db, uint64_t index, struct esdb_error *err) {
-    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
+    const struct es_wait wait = es_wait_begin((uint64_t)db->lock_timeout_ms);
     struct es_horizon visible = {0};
     int rc;
     while ((rc = es_horizon(db, &visible, err)) == 0 && visible.index < index) {
-        if (es_monotonic_ms() - wait.began_ms > wait.timeout_ms &&
-            !es_wait_longer(&wait, "%s: this node is behind the leader", db->path))
+        if (!es_wait_goes_on(&wait, "%s: this node is behind the leader", db->path))
             return ESDB_PAUSED;
         es_sleep_ms(POLL_MS);
     }

@@ -401,7 +401,7 @@ static int look_again(struct auditor *x, struct esdb_error *err) {
     int rc = 0;
     bool has_heard_all = true;
     if (x->request->asks_nodes && x->db->settings.replicated)
-        rc = es_census_cover_others(x->db, &x->on_other_nodes, &has_heard_all, err);
+        rc = es_census_cover_others(x->db, x->request->only_probes_nodes, &x->on_other_nodes, &has_heard_all, err);
     x->out->has_silent_node = !has_heard_all;
     x->is_second_look = true;
     return rc == 0 ? look(x, err) : rc;

@@ -22,6 +22,7 @@ struct es_audit_request {
     size_t place_count;
     bool follows_policies;        /* the directories of policies, and former ones, are further places */
     bool asks_nodes;              /* in a cluster, asks the daemon whether other nodes have what is absent here */
+    bool only_probes_nodes;       /* does not wait for a busy node, so the caller must heed has_silent_node */
     bool only_lists_commands;     /* even a deep audit fetches nothing through a command */
     bool notes_unread;            /* es_archives_verify() then names the commands that were only listed */
     const esdb_archive *verified; /* the caller has read its files, so they are only listed. NULL: none */

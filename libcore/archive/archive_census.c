@@ -4,9 +4,11 @@
 #include <stdlib.h>
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/base/wait.h"
 #include "libcore/os/clock.h"
 
 #define PATIENCE_MS 60000 /* without progress, while no node reports a reason: verifying an archive takes seconds */
+#define PROBE_MS 500      /* for a caller that would rather say that it cannot tell */
 #define PAUSE_MAX_MS 200u
 #define LINE_ROOM 512
 
@@ -76,12 +78,16 @@ bool es_census_is_fresh(const struct es_census *c, uint64_t request) {
 
 /* Has all nodes list their archives, and waits for those that respond. A node lists them between copies, which takes long on a slow
  * disk, and its older list may lack an archive that it has. ESDB_EUSAGE: the local daemon is too old. */
-static int take_census(esdb *db, struct es_census *c, struct esdb_error *err) {
-    const uint64_t deadline = es_monotonic_ms() + PATIENCE_MS;
+static int take_census(esdb *db, bool is_probe, struct es_census *c, struct esdb_error *err) {
+    const struct es_wait wait = {.began_ms = es_monotonic_ms(),
+                                 .limit_ms = is_probe ? PROBE_MS : PATIENCE_MS,
+                                 .is_fixed = is_probe,
+                                 .notice = ES_TELL_ONLY_A_PERSON};
     unsigned pause_ms = 0;
     int rc = ask(db, "archives refresh", c, err);
     c->asked = c->request;
-    while (rc == 0 && !es_census_is_fresh(c, c->asked) && es_monotonic_ms() < deadline) {
+    while (rc == 0 && !es_census_is_fresh(c, c->asked) &&
+           es_wait_goes_on(&wait, "%s: not all nodes have listed their archives yet", db->path)) {
         pause_longer(&pause_ms);
         rc = ask(db, "archives", c, err);
     }
@@ -110,9 +116,9 @@ static bool has_all_lists(const struct es_census *c) {
     return c->count > 0;
 }
 
-int es_census_cover_others(esdb *db, struct es_coverage *out, bool *is_whole, struct esdb_error *err) {
+int es_census_cover_others(esdb *db, bool is_probe, struct es_coverage *out, bool *is_whole, struct esdb_error *err) {
     struct es_census c = {0};
-    const bool is_taken = take_census(db, &c, NULL) == 0;
+    const bool is_taken = take_census(db, is_probe, &c, NULL) == 0;
     const int rc = is_taken ? es_census_cover(&c, db, c.self, out, err) : 0;
     if (is_whole)
         *is_whole = is_taken && has_all_lists(&c);
@@ -140,7 +146,10 @@ static bool goes_on(const esdb *db, struct wait *w) {
         w->was_lacking = w->lacking;
     }
     w->was_bytes = w->census.bytes;
-    if (now - w->progress_at >= (uint64_t)(w->stuck ? db->lock_timeout_ms : PATIENCE_MS))
+    const struct es_wait wait = {.began_ms = w->progress_at,
+                                 .limit_ms = (uint64_t)(w->stuck ? db->lock_timeout_ms : PATIENCE_MS),
+                                 .notice = ES_TELL_ONLY_A_PERSON};
+    if (!es_wait_goes_on(&wait, "%s: the nodes have yet to copy archives", db->path))
         return false;
     pause_longer(&w->pause_ms);
     return true;
@@ -303,7 +312,7 @@ int es_archives_gather(esdb *db, struct esdb_error *err) {
     int rc = db->settings.replicated ? es_archives_exist(db, &exist, err) : 0;
     if (rc < 0 || !exist)
         return rc;
-    rc = take_census(db, &w.census, &why);
+    rc = take_census(db, false, &w.census, &why);
     if (rc == ESDB_EUSAGE)
         rc = check_all_here(db, err);
     else

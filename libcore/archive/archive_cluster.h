@@ -140,8 +140,8 @@ void es_census_release(struct es_census *c);
 int es_census_cover(const struct es_census *c, const esdb *db, const char *except, struct es_coverage *out,
                     struct esdb_error *err);
 /* Takes a census and adds what the other nodes have, which is nothing if the daemon does not answer. *is_whole (may be NULL):
- * each of them has sent a fresh list. */
-int es_census_cover_others(esdb *db, struct es_coverage *out, bool *is_whole, struct esdb_error *err);
+ * each of them has sent a fresh list. It waits a minute for the lists, or half a second as a probe. */
+int es_census_cover_others(esdb *db, bool is_probe, struct es_coverage *out, bool *is_whole, struct esdb_error *err);
 
 /* Before archived events leave the log: waits until a majority of the voters has the archives that were just written to
  * the store's own folder. ESDB_EUNAVAILABLE: the copying does not progress. */

@@ -67,7 +67,7 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     if (rc == 0)
         rc = es_coverage_add_others(&remaining, a, e->key, err);
     if (rc == 0 && !is_intact)
-        rc = es_census_cover_others(a->db, &remaining, NULL, err);
+        rc = es_census_cover_others(a->db, false, &remaining, NULL, err);
     if (rc == 0 && es_coverage_lacks(&remaining, &rules, e))
         rc = record(a->db, e, is_intact, err);
     else if (rc == 0 && is_intact)

@@ -114,10 +114,12 @@ static int ignore_key(void *context, const char *key) {
 
 /* Locks the folder, because only one process may change archives at a time. */
 static int lock_place(esdb_archive *a) {
-    uint64_t deadline = es_monotonic_ms() + es_archive_wait_ms(a);
-    int rc;
-    while ((rc = try_locks(a)) == -EAGAIN && es_monotonic_ms() < deadline)
+    int rc = try_locks(a);
+    const struct es_wait wait = rc == -EAGAIN ? es_archive_wait_begin(a) : (struct es_wait){0};
+    while (rc == -EAGAIN && es_wait_goes_on(&wait, "%s: another process is changing these archives", a->where)) {
         es_sleep_ms(POLL_MS);
+        rc = try_locks(a);
+    }
     if (a->lock.was_abandoned) /* a listing removes temporary files, and not every writer makes one */
         (void)es_archive_keys(a, ignore_key, NULL, NULL);
     return rc;

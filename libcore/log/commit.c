@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
@@ -88,16 +88,16 @@ static int unknown(esdb *db, const char *why, struct esdb_error *err) {
                    db->path, why);
 }
 
+/* Even a time-out of 0 allows an attempt. */
 static bool is_time_up(const esdb *db, const struct es_wait *wait) {
-    uint64_t waited_ms = es_monotonic_ms() - wait->began_ms;
-    if (waited_ms < wait->timeout_ms || es_wait_longer(wait, "%s: another process is still syncing the log", db->path))
-        return false;
-    return waited_ms > wait->timeout_ms * TIMEOUTS;
+    return es_monotonic_ms() > wait->began_ms &&
+           !es_wait_goes_on(wait, "%s: another process is still syncing the log", db->path);
 }
 
 int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *err) {
     assert(!db->holds_sync);
-    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
+    struct es_wait wait = es_wait_begin((uint64_t)db->lock_timeout_ms * TIMEOUTS);
+    wait.grace_ms = ES_USUAL_WAIT_MS * (TIMEOUTS - 1);
     for (;;) {
         int rc = 0;
         if (!es_head_valid(db)) {

@@ -1,8 +1,9 @@
 #include "libcore/log/lock.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/shared_head.h"
@@ -43,18 +44,18 @@ static int wait_for(esdb *db, uint64_t byte, _Atomic uint32_t *wake, _Atomic uin
     int rc = es_try_lock(db->lock, byte);
     bool next = rc == -EAGAIN && waiters && atomic_fetch_add(waiters, 1) == 0;
     bool waits = rc == -EAGAIN;
-    const struct es_wait wait = {waits ? es_monotonic_ms() : 0, (uint64_t)db->lock_timeout_ms};
-    uint64_t deadline = wait.began_ms + wait.timeout_ms;
+    const struct es_wait wait = waits ? es_wait_begin((uint64_t)db->lock_timeout_ms) : (struct es_wait){0};
+    uint64_t deadline = wait.began_ms + wait.limit_ms;
     uint64_t look = 0;
     int alone = 0;
     while (rc == -EAGAIN && !(moot && moot(db))) {
         uint64_t now = es_monotonic_ms();
         if (now >= look && (alone = es_check_stands_alone(db, err)) < 0)
             break; /* the daemon of a replicated store holds it permanently */
-        if (now >= deadline && es_wait_longer(&wait, "%s: %s", db->path, what))
-            deadline = now + LOCK_SLICE_MS;
-        if (now >= deadline)
+        if (!es_wait_goes_on(&wait, "%s: %s", db->path, what))
             break;
+        if (now >= deadline)
+            deadline = now + LOCK_SLICE_MS;
         if (now >= look)
             look = now + LOOK_MS;
         int slice_ms = deadline - now < LOCK_SLICE_MS ? (int)(deadline - now) : LOCK_SLICE_MS;
@@ -70,7 +71,7 @@ static int wait_for(esdb *db, uint64_t byte, _Atomic uint32_t *wake, _Atomic uin
         return -ECANCELED;
     if (rc == -EAGAIN)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s, held by another process for %d ms; nothing was written",
-                       db->path, what, (int)(deadline - wait.began_ms));
+                       db->path, what, (int)(MIN(deadline, es_monotonic_ms()) - wait.began_ms));
     return rc < 0 ? es_fail(err, rc, "%s/lock", db->path) : 0;
 }
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/log/commit.h"
@@ -196,6 +196,7 @@ static void revive(esdb *db) {
     int timeout_ms = db->lock_timeout_ms;
     unsigned flags = db->flags;
     struct es_tail tail;
+    const bool were_fixed = es_fix_wait_limits(true);
     db->lock_timeout_ms = READER_TIMEOUT_MS;
     db->flags &= ~(unsigned)ESDB_APPEND; /* es_may_recover: this handle only reads for now */
     if (es_claim_mappings(db, NULL) == 0 && es_lock_bare(db, NULL) == 0) {
@@ -208,6 +209,7 @@ static void revive(esdb *db) {
     }
     db->flags = flags;
     db->lock_timeout_ms = timeout_ms;
+    es_fix_wait_limits(were_fixed);
 }
 
 void es_horizon_stamp_head(esdb *db) {
@@ -314,8 +316,7 @@ static int help_to_commit(esdb *db, struct esdb_error *err) {
 }
 
 static bool is_time_up(const esdb *db, const struct es_wait *wait) {
-    return es_monotonic_ms() - wait->began_ms >= wait->timeout_ms &&
-           !es_wait_longer(wait, "%s: its newest events are not durable yet", db->path);
+    return !es_wait_goes_on(wait, "%s: its newest events are not durable yet", db->path);
 }
 
 static int fail_unsettled(esdb *db, struct esdb_error *err) {
@@ -327,7 +328,7 @@ static int fail_unsettled(esdb *db, struct esdb_error *err) {
 }
 
 int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
-    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)timeout_ms};
+    const struct es_wait wait = es_wait_begin((uint64_t)timeout_ms);
     uint64_t newest = 0;
     struct es_horizon v;
     int rc = es_horizon(db, &v, err);
@@ -352,7 +353,7 @@ int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err) {
 }
 
 int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    const struct es_wait wait = {es_monotonic_ms(), (uint64_t)db->lock_timeout_ms};
+    const struct es_wait wait = es_wait_begin((uint64_t)db->lock_timeout_ms);
     uint64_t newest;
     for (;;) {
         int rc = es_horizon(db, out, err);

@@ -248,8 +248,8 @@ static int compact_segment(struct es_compaction *c, uint64_t name, uint64_t next
 /* Segments for which there was no space are tried again as long as others free some. That takes effect only when other
  * processes have closed the old files. */
 static int each(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
-    bool *done = calloc(count + 1, sizeof *done), again = true, has_waited = false;
-    uint64_t damaged = 0;
+    bool *done = calloc(count + 1, sizeof *done), again = true, is_waiting = false, has_waited = false;
+    uint64_t damaged = 0, waiting_since_ms = 0;
     int rc = done ? 0 : es_fail(err, -ENOMEM, "%s", c->db->path);
     while (rc == 0 && again) {
         uint64_t no_space = 0, rewrites = 0;
@@ -270,9 +270,10 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
         }
         const bool may_get_space = c->out->segments > 0 || c->db->settings.replicated;
         const bool waits = rc == 0 && no_space > 0 && rewrites == 0 && !has_waited && may_get_space;
-        if (waits)
-            es_await_freed_space(c->db);
-        has_waited = waits;
+        if (waits && !is_waiting)
+            waiting_since_ms = es_monotonic_ms();
+        is_waiting = waits;
+        has_waited = waits && !es_await_more_space(c->db, waiting_since_ms);
         again = no_space > 0 && (rewrites > 0 || waits);
         c->out->left = damaged + no_space;
     }

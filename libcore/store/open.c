@@ -8,7 +8,7 @@
 #include "format/limits.h"
 #include "libcore/append/remote_healing.h"
 #include "libcore/append/request_file.h"
-#include "libcore/base/long_wait.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/files/compressed_segment.h"
 #include "libcore/files/damage_report.h"

@@ -1,4 +1,5 @@
 /* lease.c: leases of subscriptions in replicated stores. See lease.h and subscription.h. */
+#include "libcore/base/wait.h"
 #include "libcore/files/raft_state.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
@@ -155,6 +156,7 @@ void es_sub_lease_release(esdb_subscription *s) {
     uint64_t epoch = s->state.epoch;
     if (!may_release(s))
         return;
+    const bool were_fixed = es_fix_wait_limits(true);
     s->db->lock_timeout_ms = timeout_ms < RELEASE_MS ? timeout_ms : RELEASE_MS;
     s->leases = false;
     for (int i = 0; i < 3 && rc == ES_SUB_OVERTAKEN; i++) {
@@ -163,4 +165,5 @@ void es_sub_lease_release(esdb_subscription *s) {
             rc = 0;
     }
     s->db->lock_timeout_ms = timeout_ms;
+    es_fix_wait_limits(were_fixed);
 }

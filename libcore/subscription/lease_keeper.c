@@ -1,5 +1,6 @@
 #include "libcore/subscription/lease_keeper.h"
 
+#include "libcore/base/wait.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
@@ -35,6 +36,7 @@ static void *run(void *context) {
     struct es_lease_keeper *k = context;
     int tick_ms = k->lease.ms / LOOKS > LOOK_MIN_MS ? (int)(k->lease.ms / LOOKS) : LOOK_MIN_MS;
 
+    es_fix_wait_limits(true); /* a renewal is of no use after the end of the lease */
     for (;;) {
         es_futex_wait(&k->is_closing, 0, UINT32_MAX, tick_ms);
         if (k->is_closing || k->is_over)

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/base/long_wait.h"
 #include "libcore/base/number.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "replicate/membership/invitation.h"
@@ -161,7 +161,6 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
                          const struct rd_address *address, struct rd_roster *out, struct esdb_error *err) {
     char request[RD_CALL_MAX], key[RD_KEY_TEXT_SIZE], text[RD_ADDRESS_TEXT_SIZE];
     struct round round = {0};
-    bool has_said_why = false;
     if (!invitation->has_secret) {
         *out = invitation->roster;
         return own_record(invitation, out, self->public_key)
@@ -174,17 +173,15 @@ int rd_invitation_redeem(const struct rd_invitation *invitation, const struct rd
     }
     rd_key_print(self->public_key, key);
     snprintf(request, sizeof request, "join %s %s", key, rd_address_print(address, text));
-    for (uint64_t began = es_monotonic_ms(), rounds = 1;; rounds++, es_sleep_ms(AGAIN_MS)) {
+    struct es_wait wait = es_wait_begin(TIMEOUT_MS);
+    for (uint64_t rounds = 1;; rounds++, es_sleep_ms(AGAIN_MS)) {
         int rc = ask_members(invitation, self, request, &round, out, err);
         if (rc != ESDB_EUNAVAILABLE)
             return rc;
-        const uint64_t waited_ms = es_monotonic_ms() - began;
-        if (round.reached && waited_ms >= ES_USUAL_WAIT_MS && !has_said_why) {
-            es_notice("no member has accepted the invitation yet (%s); waiting up to %d minutes", round.causes,
-                      ES_LONG_WAIT_MS / 60000);
-            has_said_why = true;
-        }
-        if (round.reached ? waited_ms >= ES_LONG_WAIT_MS : waited_ms >= TIMEOUT_MS || rounds == REJECTIONS_MAX)
+        wait.limit_ms = round.reached ? ES_LONG_WAIT_MS : TIMEOUT_MS;
+        wait.notice = round.reached ? ES_TELL_EVERYBODY : ES_TELL_ONLY_A_PERSON;
+        if ((!round.reached && rounds == REJECTIONS_MAX) ||
+            !es_wait_goes_on(&wait, "no member has accepted the invitation yet (%s)", round.causes))
             return es_fail(err, rc,
                            "no member accepted the invitation (%s). Check esdb-cluster status on a member and try "
                            "again; if a newer invitation for %s was issued, use that one",

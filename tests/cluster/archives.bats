@@ -287,6 +287,23 @@ only_on_stopped_c() {
     assert_output --partial 'this node has yet to copy'
 }
 
+@test "the doctor does not wait for a node that is slow to list its archives, and says that it cannot tell" {
+    strace -o /dev/null true || skip 'needs strace'
+    cluster_start a b
+    archived a
+    wait_for 30 esdb-read -S b --consistent s --count
+    kill_node a
+    kill_node b
+    rm "a/archive/$key" "b/archive/$key"
+    start_node a
+    strace -D -qq -f -o listings -P "$(pwd -P)/b/archive" -e trace=getdents64 -e inject=getdents64:delay_enter=3s \
+        esdb-raftd -c b.yaml 2>>b.log 3>&- 4>&- &
+    node_pid['b']=$!
+    wait_for 60 esdb-read -S a --consistent s --count
+    ESDB_TIMEOUT=1h run esdb-doctor a
+    assert_output --partial 'not all other nodes have said what they have'
+}
+
 @test "every node obeys an archive policy, and erases from its directory" {
     cluster_start a b c
     mkdir -p shared/archive

@@ -118,12 +118,37 @@ scavenge_beside_reader() {
     done
     esdb-stream truncate --before 39 old
     esdb-stream set --max-size 2M logs
+    segments=(disk/store/log/*.log)
+    ln "${segments[@]:0:4}" disk # as if a reader had them open
     use_up_space
-    truncate -s -300K disk/ballast
+    truncate -s -600K disk/ballast
     pause_after /nanosleep 1 esdb-scavenge >report # sleep: the scavenge's own, at which it is stopped
     esdb-stat --json | jq_true '.log_size + .index_size + .table_size <= 2097152'
     tail -n 1 report | jq_true '.segments > 0'
     finish_paused
+}
+
+@test "a scavenge on a full disk says if a reader keeps the space, and does not wait without one" {
+    small_disk 4M
+    new_store disk/store --segment-size 1M
+    noisy 600000 old
+    noisy 10 old
+    use_up_space
+    truncate -s -300K disk/ballast
+    segments=(disk/store/log/*.log)
+    ESDB_TIMEOUT=1h run -0 esdb-scavenge -q --keep 1 --no-require-snapshot old 8<"${segments[0]}"
+    assert_output --partial 'a reader probably still has them open'
+
+    rm disk/ballast
+    new_store disk/other --segment-size 64K
+    for _ in $(seq 20); do
+        noisy 10 old
+        noisy 40000 kept
+    done
+    use_up_space
+    truncate -s -300K disk/ballast
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 run -0 strace -qq -e trace=/nanosleep esdb-scavenge -q --keep 1 --no-require-snapshot old
+    assert_output ''
 }
 
 @test "a scavenge does not wait for readers if the disk has room" {
