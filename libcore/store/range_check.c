@@ -13,7 +13,6 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
-#include "libcore/query/hidden.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -202,7 +201,7 @@ static void narrow_to_selected(struct search *s, struct esdb_query *records, str
         return;
     records->streams = (const void *)list->at;
     records->stream_count = count;
-    records->flags |= ESDB_LITERAL | ES_MAY_SKIP;
+    records->flags |= ESDB_LITERAL;
 }
 
 /* ---- the question ---- */

@@ -164,3 +164,25 @@ book() {
         grep -q 'cut: events before version 1 were truncated' body
     done
 }
+
+# Prints how often an append with a condition on the orders reads from the log.
+reads_of_append() {
+    strace -f -y -o trace -e trace=pread64 "$REPO/tests/python/bin/python3" - <<'END' && grep -c '\.log>' trace
+from libesdb import NewEvent, Query, Store
+with Store("devices") as store:
+    store.append("order-1", NewEvent("Placed"), fail_if=Query("order-*", tags="x"))
+END
+}
+
+@test "a deleted stream does not make fail_if read the removals of other streams" {
+    local before after
+    new_store devices --segment-size 256K
+    for _ in 1 2; do seq -f '{"stream_id":"device-%.0f","event_type":"Seen"}' 5000; done | esdb-append -q --batch 500
+    esdb-append -q -t Placed --no-data order-0
+    esdb-stream set --max-count 1 'device-*'
+    esdb-scavenge -q
+    before=$(reads_of_append)
+    esdb-stream delete order-0
+    after=$(reads_of_append)
+    assert [ "$after" -lt $((2 * before)) ]
+}
