@@ -21,6 +21,7 @@
 #include "serve/wire/run_protocol.h"
 
 #define GRACE_MS 10000 /* the server's own time-out comes first, and reports the reason */
+#define SLICE_MS 100
 
 static struct cmd_connection connection;
 static uint64_t wait_ms;
@@ -37,6 +38,23 @@ void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
 
 void cmd_remote_store_close(void) {
     cmd_connection_close(&connection);
+}
+
+/* As cmd_request(), but a signal can end it while the server waits for a lock or a leader. */
+static int request(const char *target, struct esdb_text body, struct esdb_error *err) {
+    const struct es_wait wait = {
+        .began_ms = es_monotonic_ms(), .limit_ms = wait_ms, .grace_ms = GRACE_MS, .is_fixed = true};
+    int rc = cmd_request_begin(&connection, target, body, wait_ms + GRACE_MS, err);
+
+    while (rc == 0) {
+        if (!es_wait_goes_on(&wait, "%s: the server has not answered yet", cmd_address()->text) &&
+            es_wait_left_ms(&wait) > 0) {
+            cmd_connection_close(&connection);
+            return cmd_remote_fail(err, ESDB_EUNKNOWN, "stopped before the server answered");
+        }
+        rc = cmd_request_continue(&connection, SLICE_MS, err);
+    }
+    return rc == ESDB_END ? 0 : rc;
 }
 
 static bool may_pass(int rc) {
@@ -76,7 +94,7 @@ static int request_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct
     if (es_remote_request(b, flags, (uint32_t)wait_ms, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
     else
-        rc = cmd_request(&connection, cmd_buffer_text(&target).at, es_buffer_text(&wire), wait_ms + GRACE_MS, err);
+        rc = request(cmd_buffer_text(&target).at, es_buffer_text(&wire), err);
     es_buffer_release(&wire);
     es_buffer_release(&target);
     if (rc != 0)
@@ -228,7 +246,7 @@ int cmd_remote_find(struct esdb_text id, const char *key, struct esdb_text *meta
 
         es_buffer_printf(&target, "/tools/esdb-append/metadata?key=%s&consistent=%d", key, cmd_address_has_changed());
         cmd_target_add(&target, "id", id);
-        rc = cmd_request(&connection, cmd_buffer_text(&target).at, fmt_text(NULL), wait_ms + GRACE_MS, &why);
+        rc = request(cmd_buffer_text(&target).at, fmt_text(NULL), &why);
         es_buffer_release(&target);
         if (rc == 0 && !is_metadata(sv_packets_rest(&connection.body)))
             rc = cmd_remote_incomplete(&why);

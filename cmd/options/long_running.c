@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/common/cmd.h"
 #include "cmd/config/config_keys.h"
 #include "cmd/options/config_options.h"
+#include "cmd/options/parser.h"
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
 #include "libcore/base/wait.h"

@@ -176,6 +176,21 @@ while True:
     wait_for 60 has_new_sample
 }
 
+@test "a second signal ends an import for which its server is waiting" {
+    new_store
+    start_one_server --listen unix:socket
+    import piped -S unix:socket --timeout 30min
+    hold_append_lock
+    echo second >piped.in
+    is_pipe_empty() { ! read -rt 0 <piped.in; }
+    wait_for 60 is_pipe_empty
+    kill "${pid[piped]}"
+    wait_for 60 grep -q 'a second signal ends the wait' piped.err
+    kill "${pid[piped]}"
+    ends_with 10 piped
+    grep 'stopped before the server answered' piped.err
+}
+
 @test "imports and subscriptions outlast a cluster that has no majority for longer than a lease" {
     cluster_start a b
     export ESDB_STORE=a

@@ -141,8 +141,8 @@ scavenge_beside_reader() {
 
     rm disk/ballast
     new_store disk/other --segment-size 64K
-    for _ in $(seq 20); do
-        noisy 10 old
+    for _ in $(seq 12); do
+        events 1 old | esdb-append -q
         noisy 40000 kept
     done
     use_up_space
