@@ -25,9 +25,8 @@ enum es_wait_notice {
 struct es_wait {
     uint64_t began_ms; /* es_monotonic_ms() */
     uint64_t limit_ms;
-    uint64_t
-        grace_ms; /* how much longer than five seconds it goes on despite a signal, if its end leaves an outcome unknown */
-    bool is_fixed; /* the process cannot lengthen it: it is a probe, or its limit prevents a deadlock */
+    uint64_t grace_ms; /* a signal ends it this much later than others, because that leaves an outcome unknown */
+    bool is_fixed;     /* the process cannot lengthen it: it is a probe, or its limit prevents a deadlock */
     enum es_wait_notice notice;
 };
 
