@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cmd/options/action.h"
+#include "cmd/options/long_running.h"
 #include "cmd/sub/sub.h"
 #include "libcore/options/tools.h"
 
@@ -133,6 +134,8 @@ int main(int argc, char **argv) {
     int count = args.count - 1;
     bool changes = r.action == CREATE || r.action == ACK || r.action == SEEK || r.action == REMOVE ||
                    (r.action == PARKED && strcmp(operands[0], "list") != 0 && strcmp(operands[0], "show") != 0);
+    if (r.action == CHECK || r.action == LAG)
+        cmd_keep_own_limits();
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
 
     if (status != 0)

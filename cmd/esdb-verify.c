@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/common/verify_output.h"
+#include "cmd/options/long_running.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/repair/from_backup.h"
 
@@ -186,6 +187,7 @@ int main(int argc, char **argv) {
         cmd_usage_error("--from-backup requires --repair");
     if (args.count == 1)
         cmd_set_store(args.operands[0]);
+    cmd_wait_as_configured();
     if (cmd_has("repair"))
         status = repair();
     if (status == 0 && cmd_has("rebuild"))

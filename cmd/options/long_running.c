@@ -50,18 +50,27 @@ static bool is_wanted(bool is_overdue) {
 
 static const struct es_wait_policy until_signal = {chosen_limit_ms, is_wanted};
 
-/* The option overrides the configuration. Monitoring must report an outage in time, and a client with several addresses would rather
- * try the next one. */
-static bool keeps_own_limits(void) {
-    return (es_has_word(cmd_key_find("defaults.timeout")->tools, cmd_tool_name()) && cmd_was_given("timeout")) ||
-           es_has_word("esdb-cluster esdb-stat", cmd_tool_name()) || cmd_client_variable("MAY_MOVE");
+void cmd_keep_own_limits(void) {
+    chosen_ms = 0;
+    set_policy(&until_signal);
 }
 
+/* The option overrides the configuration. */
+static uint64_t requested_ms(void) {
+    if (!es_has_word(cmd_key_find("defaults.timeout")->tools, cmd_tool_name()) || !cmd_was_given("timeout"))
+        return configured_ms(0);
+    const uint64_t ms = cmd_value("timeout", es_parse_duration, 0);
+
+    return ms < LIMIT_MAX_MS ? ms : LIMIT_MAX_MS;
+}
+
+/* Two tools are for monitoring, and a client with several addresses would rather try the next one. */
 void cmd_wait_as_configured(void) {
     if (has_policy)
         return;
-    chosen_ms = keeps_own_limits() ? 0 : configured_ms(0);
-    set_policy(&until_signal);
+    cmd_keep_own_limits();
+    if (!es_has_word("esdb-cluster esdb-stat", cmd_tool_name()) && !cmd_client_variable("MAY_MOVE"))
+        chosen_ms = requested_ms();
 }
 
 void cmd_wait_up_to(uint64_t timeout_ms) {

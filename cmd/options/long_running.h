@@ -9,6 +9,9 @@
  * a wait once that has lasted five seconds, which leaves time to save its work. Does nothing after one of the functions below. */
 void cmd_wait_as_configured(void);
 
+/* For monitoring, which must report an outage in time: the same, but nothing is lengthened. */
+void cmd_keep_own_limits(void);
+
 /* For an import whose store has a time-out from the user: after a signal it says that it waits on, until a second one. */
 void cmd_wait_until_second_signal(void);
 

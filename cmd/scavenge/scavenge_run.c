@@ -135,10 +135,13 @@ void cmd_compact(esdb *db, const struct cmd_scavenge_request *q, bool are_archiv
     c->sum.left = done.left;
 }
 
-/* Much less than a segment is no sign of a reader. */
+/* Much less than a segment is no sign of a reader. Another program may have taken the space too, so a job is told only if most of
+ * what should be free is lacking. */
 static void await_space(esdb *db, const struct cmd_compactions *c) {
     cmd_out_flush(cmd_stdout());
-    if (es_await_freed_space(db, &c->sum, c->usable_before) > c->sum.bytes_before / c->sum.segments / 2)
+    const struct es_freed_space space = es_await_freed_space(db, &c->sum, c->usable_before);
+    if (space.lacking > c->sum.bytes_before / c->sum.segments / 2 &&
+        (space.lacking > space.available || es_is_watched()))
         cmd_message(
             "the disk is nearly full, and the space of the replaced segments is not free yet; a reader probably still "
             "has them open (lsof +L1 lists such files), and frees the space when it continues or ends");

@@ -73,17 +73,18 @@ static uint64_t lacking_space(const esdb *db, const struct esdb_compaction *done
     return usable + available / NEGLIGIBLE_PART < usable_before ? usable_before - usable : 0;
 }
 
-uint64_t es_await_freed_space(esdb *db, const struct esdb_compaction *done, uint64_t usable_before) {
+struct es_freed_space es_await_freed_space(esdb *db, const struct esdb_compaction *done, uint64_t usable_before) {
     const uint64_t began_ms = es_monotonic_ms();
     uint64_t lacking;
-    if (es_disk_available(db->log) >= done->bytes_before)
-        return 0;
+    const uint64_t available = es_disk_available(db->log);
+    if (available >= done->bytes_before)
+        return (struct es_freed_space){available, 0};
     es_release_replaced(db);
     await_daemon(db, began_ms);
     do {
         lacking = lacking_space(db, done, usable_before);
     } while (lacking > 0 && pause_for_readers(db, began_ms));
-    return lacking;
+    return (struct es_freed_space){es_disk_available(db->log), lacking};
 }
 
 bool es_await_more_space(esdb *db, uint64_t began_ms) {

@@ -13,9 +13,13 @@
  * the replaced files that are still open. */
 uint64_t es_usable_space(const esdb *db);
 
-/* Waits until the usable space is back at what it was before a compaction, or more is free than the replaced files take. Returns the
- * bytes that are still lacking. Other users of the disk may have taken them, too. */
-uint64_t es_await_freed_space(esdb *db, const struct esdb_compaction *done, uint64_t usable_before);
+struct es_freed_space {
+    uint64_t available;
+    uint64_t lacking; /* other users of the disk may have taken these bytes, too */
+};
+
+/* Waits until the usable space is back at what it was before a compaction, or more is free than the replaced files take. */
+struct es_freed_space es_await_freed_space(esdb *db, const struct esdb_compaction *done, uint64_t usable_before);
 
 /* For a compaction that has lacked space since began_ms. Returns true as soon as more is free, and false when the time is over. */
 bool es_await_more_space(esdb *db, uint64_t began_ms);

@@ -3,13 +3,22 @@
 #include "format/system_streams.h"
 #include "libcore/append/remote.h"
 #include "libcore/base/each.h"
+#include "libcore/base/wait.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
+
+/* With a longer time-out, the user has asked to wait for a daemon or a leader that is away. */
+static int confirm_log(esdb *db, struct esdb_error *err) {
+    const struct es_wait wait = es_wait_begin(ES_NODE_CATCH_UP_MS);
+    if (db->settings.replicated && es_wait_is_lengthened(&wait))
+        return esdb_confirm(db, ES_NODE_CATCH_UP_MS, err);
+    return es_check_up_to_date(db, ES_NODE_CATCH_UP_MS, err);
+}
 
 void es_plan_confirm_log(esdb *db, esdb_plan *p) {
     struct esdb_error why = {0};
     if (db->flags & ESDB_APPEND)
-        es_pass_on(&p->unconfirmed, es_check_up_to_date(db, ES_NODE_CATCH_UP_MS, &why), &why);
+        es_pass_on(&p->unconfirmed, confirm_log(db, &why), &why);
 }
 
 /* Returns the first cut that removes events of a matching stream, or NULL. */
@@ -54,7 +63,7 @@ int es_plan_check_current(esdb *db, const esdb_plan *p, struct esdb_error *err) 
     struct esdb_error why = p->unconfirmed;
     if (!db->settings.replicated || !find_cut(p, FMT_TEXT("*")))
         return 0;
-    const int rc = why.code != 0 ? why.code : es_check_up_to_date(db, ES_NODE_CATCH_UP_MS, &why);
+    const int rc = why.code != 0 ? why.code : confirm_log(db, &why);
     if (rc < 0)
         return es_fail(err, rc, "no events are removed, because this node may not be up to date: %s", why.text);
     return p->by_policy || p->by_size ? check_limits_unchanged(db, p, err) : 0;

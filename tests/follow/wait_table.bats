@@ -18,6 +18,8 @@ TABLE='
     daemon-import   6     6     30min twice:6 esdb-append -S b -q --lines -t Line s <line
     leader-read     6     6     30min 143     esdb-read -S a --consistent s
     leader-once     6     6     30min 6       esdb-tail -S a --name $CELL --once s
+    leader-scavenge 6     6     30min 143     esdb-scavenge -S a -q --no-compact --keep 1 --no-require-snapshot old
+    server-option   20min 20min 20min 143     esdb-read -S unix:socket --consistent --timeout 20min s
     server-read     6     6     30min 143     esdb-read -S unix:socket s
     server-follower 10min 6     30min 6       esdb-tail -S unix:socket --name $CELL --limit 1 s'
 
@@ -40,7 +42,7 @@ prepare_stores() {
     for name in archives.*; do events 2 "$name" | esdb-append -q -S "./$name"; done
     cluster_start a b
     for name in locked served a; do events 1 s | esdb-append -q -S $name --timeout 60s; done
-    events 2 old | esdb-append -q -S locked
+    for name in locked a; do events 2 old | esdb-append -q -S $name --timeout 60s; done
 }
 
 add_obstacles() {
@@ -102,6 +104,7 @@ stop_cell() {
         start_cell "$name.long" "$long" "$command" 30min
         start_cell "$name.signal" "$signal" "$command" 30min
     done < <(grep . <<<"$TABLE")
+    start_cell monitor.long 6 'esdb-sub lag -S unix:socket' 30min
 
     patient=()
     for cell in "${!expected[@]}"; do
