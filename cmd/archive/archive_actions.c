@@ -165,7 +165,7 @@ struct verification {
     esdb_archive *a;
     const struct cmd_archive_request *r;
     int status;
-    bool has_any, has_foreign;
+    bool has_any, has_own, has_foreign;
 };
 
 static int verify_one(void *context, const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
@@ -175,6 +175,7 @@ static int verify_one(void *context, const char *key, struct esdb_text stream, u
     int rc = esdb_archive_verify(v->a, key, &info, &err);
     (void)stream, (void)from, (void)to;
     v->has_any = true;
+    v->has_own |= rc == 0 && info.own;
     v->has_foreign |= rc == 0 && !info.own;
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
@@ -230,6 +231,10 @@ static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char
     if (!v.has_any && (v.status = check_reached(a, NULL)) != 0)
         return v.status;
     const int status = count == 0 ? check_complete(db, r, es_audit_verified(a, v.has_foreign)) : 0;
+    /* The list of a location that the store has left includes the archives of other stores. */
+    const bool is_empty = es_archive_is_known(a) ? !v.has_any : !v.has_own;
+    if (count == 0 && status == 0 && is_empty)
+        es_archive_caution_if_moved_away(a);
     return v.status != 0 ? v.status : status;
 }
 

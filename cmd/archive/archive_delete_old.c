@@ -174,13 +174,6 @@ static void tell_of_spared(const struct run *run, esdb_archive *all, struct es_a
         es_hint("a location was not searched; to delete old archives there, add --archive=%s", ES_SHELL_WORD(l->where));
 }
 
-static bool has_former(const esdb_archive *all) {
-    for (ES_EACH(es_location, l, all->set->locations.all))
-        if (l->kind == ES_LOCATION_FORMER)
-            return true;
-    return false;
-}
-
 /* A job that finds no archives at all, although the log expects some, may be looking at an empty mount point. */
 static void report_missing(struct run *run, esdb_archive *all) {
     struct esdb_error why = {0};
@@ -188,7 +181,7 @@ static void report_missing(struct run *run, esdb_archive *all) {
     if (rc < 0 && rc != ESDB_ENOTFOUND) {
         const int status = cmd_archive_report_left_out(rc, &why, run->has_found);
         run->status = run->status != 0 ? run->status : status;
-    } else if (rc == 0 && !run->has_found && !has_former(all) && es_archive_lacks_keys(all, &run->r->q, &why)) {
+    } else if (rc == 0 && !run->has_found && es_archive_lacks_keys(all, &run->r->q, &why)) {
         es_warn(ES_WARN_MISSING_ARCHIVES, "%s", why.text);
     }
 }
@@ -216,6 +209,8 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
     struct esdb_error err = {0};
     esdb_archive *all = NULL;
     run.status = cmd_report(es_leader_time_parse(db, r->before, &run.before_us, &err), &err);
+    if (run.status == 0 && !r->archive)
+        run.status = cmd_report(es_expiry_check_directories(db, &r->q, &err), &err);
     if (run.status == 0 && !r->archive)
         run.status = cmd_archive_open_requested(db, r, ESDB_READ, &all);
     if (run.status != 0)

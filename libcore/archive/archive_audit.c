@@ -289,7 +289,7 @@ static int examine_place(struct auditor *x, size_t place, struct esdb_error *err
     rc = es_key_list_of(a, &keys, &p->why);
     if (rc == 0 && keys.len == 0 && !a->command) /* it may be an empty mount point */
         rc = es_known_place_judge(x->db, p->where, "its archives", &p->why);
-    if (rc < 0 || (p->is_former && keys.len == 0))
+    if (rc < 0)
         rc = note_unreachable(p, rc, err);
     else
         rc = examine_files(x, a, place, es_buffer_text(&keys), err);

@@ -44,7 +44,7 @@ struct es_audit_place {
     char *where; /* in the form in which the log records places */
     enum es_audit_place_state state;
     bool is_verified;      /* it is request->verified */
-    bool is_former;        /* ES_LOCATION_FORMER: if it cannot be read or is empty, it counts as not checked */
+    bool is_former;        /* ES_LOCATION_FORMER: if it cannot be read or is not mounted, it counts as not checked */
     uint64_t bytes;        /* of the present archives; 0 for a command, and with ES_AUDIT_KEYS */
     size_t present;        /* archives in which no fault was found */
     size_t unreadable;     /* the others */
@@ -124,5 +124,9 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
 
 /* For a reader that has found nothing in a place. Returns 0, or ESDB_EUNAVAILABLE if its disk is not mounted. */
 int es_archive_check_mounted(esdb_archive *a, struct esdb_error *err);
+
+/* For a place in which a verification has found none of the store's archives, and which may be copied over its backup next.
+ * Cautions if they have left it without being deleted by esdb, and the store still expects some. */
+void es_archive_caution_if_moved_away(esdb_archive *a);
 
 #endif

@@ -9,6 +9,7 @@
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/base/each.h"
+#include "libcore/files/known_place.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
@@ -132,6 +133,58 @@ void es_expiry_release(struct es_expiry *x) {
     es_archive_rules_release(&x->rules);
     es_archive_policies_release(&x->policies);
     free(x->entries);
+}
+
+/* ---- directories that are away ---- */
+
+struct directory_check {
+    esdb *db;
+    struct es_stream_filter streams;
+    struct es_archive_policies policies;
+    const struct es_archive_policy *policy; /* whose directory is being checked */
+};
+
+static int stop_if_concerned(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct directory_check *c = context;
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(&gap->versions);
+    (void)err;
+    return es_stream_filter_wants(&c->streams, stream) && es_archive_policy_of(&c->policies, stream) == c->policy
+               ? ESDB_END
+               : 0;
+}
+
+static int check_directory(struct directory_check *c, struct esdb_error *err) {
+    const char *directory = c->policy->directory;
+    const struct es_coverage nothing = {0};
+    struct es_archive_rules rules;
+    struct esdb_error why = {0};
+    if (es_archive_check_directory(c->db, directory, &why) == 0 &&
+        es_known_place_check_mounted(c->db, directory, "its archives", &why) == 0)
+        return 0;
+    int rc = es_archive_rules_load(c->db, &rules, err);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&nothing, &rules, UINT64_MAX, stop_if_concerned, c, err);
+    es_archive_rules_release(&rules);
+    if (rc != ESDB_END)
+        return rc;
+    return es_fail(err, why.code == ESDB_EUNAVAILABLE ? ESDB_EUNAVAILABLE : ESDB_EINCOMPLETE,
+                   "nothing was deleted, because a policy's directory was not searched: %s", why.text);
+}
+
+int es_expiry_check_directories(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct directory_check c = {.db = db};
+    int rc = es_stream_filter_init(&c.streams, q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_archive_policies_load(db, &c.policies, err);
+    for (ES_EACH(es_archive_policy, policy, c.policies.in_force)) {
+        c.policy = policy;
+        if (rc == 0 && policy->directory)
+            rc = check_directory(&c, err);
+    }
+    es_archive_policies_release(&c.policies);
+    es_stream_filter_release(&c.streams);
+    return rc;
 }
 
 /* ---- deleting ---- */

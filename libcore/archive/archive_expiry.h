@@ -32,6 +32,10 @@ struct es_expiry {
     size_t entry_count;
 };
 
+/* Fails if one of the query's streams has archives, and the directory of its policy cannot be used, so that an expiry would pass
+ * over them. ESDB_EUNAVAILABLE: its disk is not mounted. ESDB_EINCOMPLETE: any other reason. */
+int es_expiry_check_directories(esdb *db, const struct esdb_query *q, struct esdb_error *err);
+
 /* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
 

@@ -275,14 +275,18 @@ static bool lists_archives(const struct es_archive_search *s) {
     return false;
 }
 
-/* Returns whether the file exists, is whole, and knows only deleted archives and those of other stores. */
-static bool was_emptied(const struct es_archive_search *s, const char *name) {
+static bool expects_any(const struct es_archive_search *s) {
     const struct fmt_archive_hashes *r = (const struct fmt_archive_hashes *)(const void *)s->records.at;
-    struct stat st;
     for (size_t i = 0; i < s->records.len / sizeof *r; i++)
         if (r[i].count > 0 || r[i].stamp == NO_STAMP)
-            return false;
-    return es_fstatat(s->a->db->tables, name, &st) == 0 && (size_t)st.st_size == s->valid_size;
+            return true;
+    return false;
+}
+
+/* Returns whether the file exists, is whole, and knows only deleted archives and those of other stores. */
+static bool was_emptied(const struct es_archive_search *s, const char *name) {
+    struct stat st;
+    return !expects_any(s) && es_fstatat(s->a->db->tables, name, &st) == 0 && (size_t)st.st_size == s->valid_size;
 }
 
 /* Lists the location and reads its index. Drops the records of archives that were deleted or rewritten, since a hash could
@@ -352,6 +356,14 @@ bool es_archive_seems_absent(esdb_archive *a) {
     (void)load(&s, NULL);
     release_memory(&s);
     return s.seems_absent;
+}
+
+bool es_archive_index_expects_any(esdb_archive *a) {
+    struct es_archive_search s = {.a = a};
+    es_archive_index_read(&s);
+    const bool is_expected = expects_any(&s);
+    release_memory(&s);
+    return is_expected;
 }
 
 void es_archive_index_prune(esdb_archive *a) {

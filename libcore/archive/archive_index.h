@@ -37,6 +37,9 @@ void es_archive_index_drop_unknown(esdb *db);
  * disk looks that is not mounted. The log cannot always tell, since it forgets the archives of permanently deleted streams. */
 bool es_archive_seems_absent(esdb_archive *a);
 
+/* Returns whether the index of a location has an archive of this store that esdb has not deleted. Changes nothing. */
+bool es_archive_index_expects_any(esdb_archive *a);
+
 /* A search of the index. It is all zero at first, and the caller fills `wanted`. */
 struct es_archive_search {
     struct es_buffer wanted;

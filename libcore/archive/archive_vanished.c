@@ -1,12 +1,17 @@
 /* archive_vanished.c: notices that a known place has lost its archives, before new ones are written under a mount point that
- * is empty. See files/known_place.h. */
+ * is empty, or before it is copied over its backup. See files/known_place.h. */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_set.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/files/known_place.h"
+#include "libcore/query/one_event.h"
 
 static int stop_at_archive(void *is_empty, const char *key) {
     struct es_archive_entry e;
@@ -96,4 +101,52 @@ int es_archive_check_mounted(esdb_archive *a, struct esdb_error *err) {
         return 0;
     const bool is_known = names_own_folder(a) || es_archive_is_noted(a);
     return is_known && lacks_expected(a) ? es_pass_on(err, why.code, &why) : 0;
+}
+
+/* ---- archives that have moved away ---- */
+
+struct place_search {
+    char *where;
+    bool is_found;
+};
+
+static int note_if_recorded(void *context, const struct esdb_event *e) {
+    struct place_search *s = context;
+    struct esdb_text where;
+    if (!e->binary && fmt_json_find(e->data, "where", &where))
+        s->is_found |= fmt_json_string_equal(where, fmt_text(s->where));
+    return 0;
+}
+
+/* For a place that is not on record: returns whether it once was, and no policy has taken it into use again. */
+static bool was_left(const esdb_archive *a) {
+    const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
+    struct place_search s = {.where = es_archive_canonical(a->where)};
+    if (s.where && !es_archive_is_by_policy(a->db, s.where))
+        (void)es_each_event(a->db, &q, note_if_recorded, &s, NULL);
+    free(s.where);
+    return s.is_found;
+}
+
+/* The log does not say which place got an archive, so only the index shows a move that was not recorded. That of a node also
+ * lists what other nodes have deleted. */
+static bool has_moved_unrecorded(esdb_archive *a) {
+    return !a->db->settings.replicated && es_archive_index_expects_any(a) && lacks_expected(a);
+}
+
+void es_archive_caution_if_moved_away(esdb_archive *a) {
+    struct esdb_error gap = {0};
+    if (a->set || !es_wants_caution(ES_WARN_MISSING_ARCHIVES))
+        return;
+    const bool is_recorded = es_archive_is_noted(a);
+    if (is_recorded && has_moved_unrecorded(a))
+        es_caution(ES_WARN_MISSING_ARCHIVES,
+                   "%s: has none of the archives that were written to it; if you have moved them, record that with "
+                   "esdb-archive relocate, and verify and copy their new location instead",
+                   a->where);
+    else if (!is_recorded && was_left(a) && es_archive_lacks_keys(a, NULL, &gap))
+        es_caution(ES_WARN_MISSING_ARCHIVES,
+                   "%s: the store no longer keeps its archives here; verify and copy the locations that esdb-stat "
+                   "lists instead",
+                   a->where);
 }

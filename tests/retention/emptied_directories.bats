@@ -1,0 +1,100 @@
+#!/usr/bin/env bats
+# A directory of archives is empty or away. The checks tell an expiry from a move and from a loss.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store
+    mkdir old new
+    esdb-stream set --max-count 1 --archive=old a
+}
+
+teardown() {
+    umount "$BATS_TEST_TMPDIR/old" 2>/dev/null || true
+}
+
+night() {
+    events 5 a | esdb-append -q
+    esdb-scavenge -q
+}
+
+verify() { esdb-archive verify -q --strict --archive "$1"; }
+expire() { esdb-archive delete -q --before 2200-01-01T00:00:00Z "$@"; }
+
+@test "a strict verification fails for a directory whose archives have moved away" {
+    assert_silent verify old
+    night
+    mv old/a new
+    esdb-stream set --archive=new a
+    run -9 verify old
+    assert_output --partial 'record that with esdb-archive relocate'
+    esdb-archive relocate old new
+    night
+    run -9 verify old
+    assert_output --partial 'old: the store no longer keeps its archives here'
+    assert_silent esdb-archive verify -q --archive old
+    assert_silent verify new
+    esdb-stream set --archive=old b
+    assert_silent verify old
+}
+
+@test "a directory that an expiry has emptied passes, and excuses no loss" {
+    night
+    esdb-stream set --archive=new a
+    assert_silent verify new
+    night
+    expire --archive old a
+    assert_silent verify old
+    rm store/tables/archives*
+    assert_silent verify old
+    assert_silent esdb-doctor -q
+    rm new/a/4-8.archive
+    for check in 'esdb-archive verify' esdb-verify esdb-doctor; do
+        run -5 $check -q
+        assert_output --partial 'a/4-8.archive: is missing'
+    done
+    run -9 expire --strict a
+    rmdir old
+    run -0 esdb-archive verify
+    assert_output --partial 'not checked'
+}
+
+@test "an expiry is silent about archives that a former directory keeps" {
+    night
+    esdb-stream set --archive=new a
+    assert_silent expire --strict a
+    assert_exists old/a/0-3.archive
+}
+
+@test "an expiry deletes nothing while the directory of the stream's policy is away" {
+    esdb-stream set --archive a
+    esdb-stream set --max-count 1 --archive b
+    events 5 b | esdb-append -q
+    night
+    esdb-stream set --archive=old a
+    night
+    mv old away
+    run -9 expire a b
+    assert_output --partial 'nothing was deleted'
+    assert_exists store/archive/a/0-3.archive
+    assert_exists store/archive/b/0-3.archive
+    assert_silent expire b
+    mv away old
+    assert_silent expire a
+    assert_empty_stdout esdb-archive list
+}
+
+@test "an empty mount point stops an expiry, and is not checked as a former directory" {
+    needs_root
+    mount -t tmpfs none old || skip 'cannot mount'
+    esdb-stream set --archive a
+    night
+    esdb-stream set --archive=old a
+    night
+    umount old
+    run -6 expire a
+    assert_exists store/archive/a/0-3.archive
+    esdb-stream set --archive=new a
+    run -0 esdb-archive verify
+    assert_output --partial 'not checked'
+}
