@@ -82,3 +82,25 @@ lose_history() {
     events 30 a 200 | esdb-append -q
     assert_empty_stdout scavenge --archive=outside --keep 1 a
 }
+
+@test "an archive in the middle of which a restore ends is not left over" {
+    new_store store --segment-size 64K
+    events 200 a | esdb-append -q
+    middle=$(date -u +%FT%T.%6NZ)
+    events 200 a 200 | esdb-append -q
+    scavenge --archive=outside --keep 1 a
+    events 200 a 400 | esdb-append -q
+    scavenge --archive=outside --keep 1 a
+    esdb-backup -q ./backup
+    rm -r store
+    esdb-backup restore -q --to "$middle" backup store
+    events 300 a 1000 | esdb-append -q
+    before=$(numbers --with-archive=outside a)
+    assert_regex "$before" "^$(seq -s ' ' 0 199) (.* )?$(seq -s ' ' 1000 1299)$"
+    for keep in 299 1; do
+        assert_silent esdb-doctor -q --deep --archive outside
+        assert_silent scavenge --archive=outside --keep "$keep" a
+        assert_equal "$(numbers --with-archive=outside a)" "$before"
+        esdb-verify -q --strict
+    done
+}

@@ -55,6 +55,19 @@ static bool is_only_ahead(esdb *db, const struct es_archive_manifest *m) {
     return m->incarnation == (s->restored ? s->incarnation : 0);
 }
 
+/* Returns whether the store expects versions of the archive that no other has, here or in its own folder. True if in doubt. */
+static bool is_only_copy(esdb_archive *a, const struct es_archive_entry *e) {
+    struct es_coverage others = {0};
+    struct es_archive_rules rules;
+    int rc = es_archive_rules_load(a->db, &rules, NULL);
+    if (rc == 0)
+        rc = es_coverage_add_others(&others, a, e->key, NULL);
+    const bool is_needed = rc < 0 || es_archive_is_needed(&others, &rules, e);
+    es_coverage_release(&others);
+    es_archive_rules_release(&rules);
+    return is_needed;
+}
+
 /* After an older copy was put over the store, there are archives of versions that the log has yet to remove, or to get.
  * Only those are opened. */
 static enum left_over judge_left_over(esdb_archive *a, const struct es_archive_entry *e) {
@@ -71,7 +84,10 @@ static enum left_over judge_left_over(esdb_archive *a, const struct es_archive_e
     else if (rc == 0 && owner == ES_ARCHIVE_OWN && log_contradicts(a->db, &m))
         verdict = OF_SAME_INCARNATION;
     es_archive_manifest_release(&m);
-    return verdict;
+    /* A restore may end in the middle of an archive, which then stays in use for its earlier events. Readers omit the later
+     * ones, because the record of the next removal shows that their versions were used again (archive_fork.h). */
+    const bool spans_restore = a->db->settings.restored && e->from < tombstones.truncated_before;
+    return verdict != NOT_LEFT_OVER && spans_restore && is_only_copy(a, e) ? NOT_LEFT_OVER : verdict;
 }
 
 /* ---- for the doctor ---- */
@@ -104,28 +120,6 @@ static bool fails_readers(esdb_archive *a, const struct es_archive_entry *entry)
     return rc == ESDB_EHISTORY;
 }
 
-/* It may be the only copy of events from before the fork. */
-static int report_other_history(esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
-    struct es_coverage others = {0};
-    struct es_archive_rules rules;
-    struct es_buffer in_store = {0};
-    int rc = es_archive_rules_load(a->db, &rules, err);
-    if (rc == 0)
-        rc = es_key_list_of_store(a->db, &in_store, err);
-    if (rc == 0)
-        rc = es_coverage_add(&others, a->db, es_buffer_text(&in_store), err);
-    if (rc == 0)
-        rc = es_coverage_add_others(&others, a, e->key, err);
-    if (rc == 0)
-        rc = es_fail(err, es_archive_is_needed(&others, &rules, e) ? ESDB_EINCOMPLETE : ESDB_EHISTORY,
-                     "%s/%s: has events of another history, so reading its versions ends with status 9", a->where,
-                     e->key);
-    es_buffer_release(&in_store);
-    es_coverage_release(&others);
-    es_archive_rules_release(&rules);
-    return rc;
-}
-
 int es_archive_check_rivals(esdb_archive *a, bool opens_all, struct esdb_error *err) {
     struct es_archive_entry *list = NULL;
     size_t count = 0;
@@ -141,7 +135,9 @@ int es_archive_check_rivals(esdb_archive *a, bool opens_all, struct esdb_error *
         const struct es_archive_entry *e = &list[i];
         const bool is_suspect = opens_all || (i > 0 && overlaps(e - 1, e)) || (i + 1 < count && overlaps(e, e + 1));
         if (is_suspect && fails_readers(a, e))
-            rc = report_other_history(a, e, err);
+            rc = es_fail(err, is_only_copy(a, e) ? ESDB_EINCOMPLETE : ESDB_EHISTORY,
+                         "%s/%s: has events of another history, so reading its versions ends with status 9", a->where,
+                         e->key);
     }
     free(list);
     return rc;
