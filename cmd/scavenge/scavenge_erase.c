@@ -12,13 +12,24 @@
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/unfinished_erasures.h"
 
-static void report_missing(const char *id) {
-    cmd_message("%s: no such event; --erase takes an event id, which esdb-read --fields event_id shows", id);
+static void report_missing(const char *id, bool has_searched_all) {
+    if (!has_searched_all)
+        cmd_message("%s: was not found, but may be in archives that were not searched", id);
+    else
+        cmd_message("%s: no such event; --erase takes an event id, which esdb-read --fields event_id shows", id);
+}
+
+static bool is_searched_by_policy(esdb *db, const char *where) {
+    return es_archive_is_by_policy(db, where) && es_archive_check_inherited(db, where, NULL) == 0;
+}
+
+static int stop_unless_by_policy(void *db, const char *where) {
+    return is_searched_by_policy(db, where) ? 0 : ESDB_EINCOMPLETE;
 }
 
 static int show_unless_by_policy(void *context, const char *where) {
     struct cmd_unexamined *u = context;
-    if (!es_archive_is_by_policy(u->db, where) || es_archive_check_inherited(u->db, where, NULL) < 0)
+    if (!is_searched_by_policy(u->db, where))
         cmd_show_unexamined(u, where);
     return 0;
 }
@@ -59,7 +70,7 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts,
     for (size_t i = 0; i < q->id_count; i++) {
         *compacts |= counts[i] > 0;
         if (searched && counts[i] == 0) {
-            report_missing(q->ids[i]);
+            report_missing(q->ids[i], rc == 0);
             missing = ES_EXIT_NOT_FOUND;
         } else if (searched) {
             cmd_show_erased(q, ids[i], counts[i]);
@@ -93,7 +104,8 @@ static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_archive 
         const size_t earlier = x.count;
         rc = es_erasing_find_id(&x, db, fmt_text(q->ids[i]), fmt_text(q->source), named, &err);
         if (rc == 0 && x.count == earlier) {
-            report_missing(q->ids[i]);
+            report_missing(q->ids[i],
+                           x.gap.code == 0 && esdb_archive_places(db, q->where, stop_unless_by_policy, db, NULL) == 0);
             missing = ES_EXIT_NOT_FOUND;
         } else if (rc == 0 && !q->quiet) {
             show_found(q, fmt_text(q->ids[i]), x.count - earlier);

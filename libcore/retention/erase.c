@@ -381,8 +381,9 @@ int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text 
     if (count)
         *count = erased;
     if (erased == 0 && (rc == 0 || rc == ESDB_EINCOMPLETE))
-        return es_fail(err, ESDB_ENOTFOUND, "%.*s: no such event%s%s", (int)event_id.len, event_id.at,
-                       rc < 0 ? "; " : "", why.text);
+        return es_fail(err, ESDB_ENOTFOUND, "%.*s: %s%s", (int)event_id.len, event_id.at,
+                       rc < 0 ? "was not found, but may be in archives that were not searched; " : "no such event",
+                       why.text);
     return es_pass_on(err, rc, &why);
 }
 

@@ -124,3 +124,14 @@ as_libjq() {
         assert_equal "$(uniq -c logged | xargs)" '30003 1583402400000000'
     done
 }
+
+@test "no hint says that an archived day is before the first event" {
+    new_store archived
+    echo '{"time":"2023-03-01T10:00:00Z"}' | esdb-append -q -t Line --map time=.time web
+    echo '{}' | esdb-append -q -t Line web
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot web
+    run -0 esdb-read web --explain --until 2023-03-02T00:00:00Z
+    refute_output --partial 'before the first event'
+    run -0 esdb-read web --explain --until 2022-03-02T00:00:00Z
+    assert_output --partial 'before the first event'
+}

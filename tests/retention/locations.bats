@@ -262,8 +262,8 @@ alone_and_in_pairs() {
     run -9 esdb-read --with-archive a
     assert_output --partial "not searched: $PWD/former: no such"
     run -0 esdb-verify -q
-    mkdir former # an empty mount point
-    run -0 esdb-verify -q
+    mkdir former # on the same file system, so it is no empty mount point
+    run -5 esdb-verify -q
     run -9 esdb-read --with-archive=policy a
     assert_output --partial "not searched: $PWD/former"
 }
@@ -277,6 +277,16 @@ alone_and_in_pairs() {
     assert_equal "$(jq -r .key <<<"$output" | xargs)" "${keys[*]}"
     run -5 esdb-archive verify -q
     run -5 esdb-verify -q
+}
+
+@test "an erasure does not deny an event that is in a former directory" {
+    arrange former policy
+    id=$(esdb-read a --with-archive -n 1 -R --jq .event_id)
+    for option in --dry-run -q; do
+        run -4 esdb-scavenge "$option" --erase "$id"
+        assert_output --partial "$id: was not found, but may be in archives that were not searched"
+        assert_output --partial "$PWD/former"
+    done
 }
 
 @test "a former directory is not read once it was given up" {
