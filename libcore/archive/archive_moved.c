@@ -3,7 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_destination.h"
 #include "libcore/base/each.h"
+#include "libcore/files/known_place.h"
 #include "libcore/stream/origin.h"
 
 /* Calls fn for the archived versions that the store's own folder lacks. */
@@ -61,6 +63,8 @@ int es_archive_record_move(const struct es_archive_rules *rules, const struct es
     if (!place)
         return es_fail(err, -ENOMEM, "%s", to->where);
     const int rc = es_archive_append_move(rules->db, place, from ? from->since : 0, err);
+    if (rc == 0 && !to->command) /* so that its empty mount point is not taken for a loss */
+        es_known_place_remember(rules->db, place);
     free(place);
     return rc < 0 || from ? rc : record_moved_out(rules, arrived, err);
 }
@@ -95,9 +99,7 @@ static int note_move_to(esdb_archive *a, const char *from, const char *to, struc
         rc = m.from ? es_coverage_each_gap(&nothing, &rules, UINT64_MAX, want_if_unexpected, &m, err)
                     : each_gap_in_store(&rules, want_if_unexpected, &m, err);
     if (rc == 0)
-        rc = es_evidence_gather(&m.arrived, a, NULL, err);
-    if (rc == 0)
-        rc = es_pass_on(err, m.arrived.fault.code, &m.arrived.fault);
+        rc = es_archive_check_destination(a, &m.arrived, err);
     if (rc == 0)
         rc = es_archive_record_move(&rules, m.from, a, &m.arrived.verified, err);
     es_evidence_release(&m.arrived);

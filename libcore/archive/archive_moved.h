@@ -1,6 +1,6 @@
 /* archive_moved.h: records that the user has moved archives to another place. ARCHIVE.md section 8.
  *
- * Nothing here changes a file, and only verified archives count as moved (archive_evidence.h). */
+ * Nothing here changes an archive, and only verified archives count as moved (archive_evidence.h). */
 #ifndef ES_ARCHIVE_MOVED_H
 #define ES_ARCHIVE_MOVED_H
 

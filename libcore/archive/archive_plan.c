@@ -1,11 +1,11 @@
 #include "libcore/archive/archive_plan.h"
 
 #include <errno.h>
-#include <linux/magic.h>
 #include <stdio.h>
 
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_destination.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/c_locale.h"
@@ -164,20 +164,6 @@ static int take_back_misspelt(struct archiving *x, struct esdb_error *err) {
 
 /* ---- all steps ---- */
 
-/* A store on the same file system does not outlive its archives. */
-static void warn_if_in_memory(const esdb_archive *a) {
-    struct statfs fs;
-    struct stat st;
-    if (a->command || es_fstat(a->dir, &st) < 0 || st.st_dev == a->db->device || es_os.fstatfs(a->dir, &fs) != 0)
-        return;
-    if ((uint32_t)fs.f_type == TMPFS_MAGIC || (uint32_t)fs.f_type == RAMFS_MAGIC)
-        es_warn_once(
-            ES_WARN_VOLATILE_ARCHIVES,
-            "%s: is on a file system in memory, so its archives will be lost at the next reboot; move them to a "
-            "disk, and run esdb-archive relocate",
-            a->where);
-}
-
 int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct esdb_error *refusal,
                     struct esdb_error *err) {
     struct archiving x = {.a = a, .cuts = cuts, .count = count, .refusal = refusal};
@@ -191,7 +177,7 @@ int es_archive_plan(esdb_archive *a, struct esdb_cut *cuts, size_t count, struct
         rc = es_archive_note(a, err);
     if (rc < 0)
         return rc;
-    warn_if_in_memory(a);
+    es_archive_warn_if_in_memory(a);
     rc = write_cuts(&x, err);
     if (may_ignore_case(a)) { /* even after a failure, no archive may stay under the name of another stream */
         const int checked = take_back_misspelt(&x, err);

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/archive/archive_destination.h"
 #include "libcore/archive/archive_moved.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
@@ -17,6 +18,7 @@ struct relocation {
     struct es_evidence arrived, elsewhere;
     struct es_evidence *sought; /* the one of these that is being gathered */
     const char *unchecked;      /* a third place that may have versions which were not found */
+    bool lacks_archives;
 };
 
 static bool leaves_store(const struct relocation *r) {
@@ -67,17 +69,18 @@ static const char *find_unchecked(const struct relocation *r, const struct es_ar
     return NULL;
 }
 
-static int fail_if_missing(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+/* Names every missing archive, so that the user can deal with all of them before the next attempt. */
+static int report_if_missing(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     struct relocation *r = context;
+    (void)err;
     if (!may_have_left(r, gap) || !es_coverage_lacks(&r->elsewhere.verified, &r->rules, &gap->versions))
         return 0;
     r->unchecked = find_unchecked(r, gap);
-    if (r->unchecked)
-        return 0;
-    return es_fail(err, ESDB_ECORRUPT,
-                   "%s: lacks this store's archive %s, so nothing was changed; put it at exactly that path there, or, "
-                   "if no copy is left, give it up with esdb-archive delete --lost",
-                   r->to, gap->versions.key);
+    if (!r->unchecked) {
+        es_notice("%s: lacks this store's archive %s", r->to, gap->versions.key);
+        r->lacks_archives = true;
+    }
+    return 0;
 }
 
 /* The log does not say which outside place got an archive, so what has not arrived may always have been in a third one. */
@@ -86,16 +89,19 @@ static int verify(struct relocation *r, struct esdb_error *err) {
     r->sought = &r->arrived;
     int rc = es_coverage_each_gap(&nothing, &r->rules, UINT64_MAX, want_if_moved, r, err);
     if (rc == 0)
-        rc = es_evidence_gather(&r->arrived, r->target, NULL, err);
-    if (rc == 0)
-        rc = es_pass_on(err, r->arrived.fault.code, &r->arrived.fault);
+        rc = es_archive_check_destination(r->target, &r->arrived, err);
     r->sought = &r->elsewhere;
     if (rc == 0)
         rc = es_coverage_each_gap(&r->arrived.verified, &r->rules, UINT64_MAX, want_if_moved, r, err);
     if (rc == 0)
         rc = es_evidence_gather_elsewhere(&r->elsewhere, r->db, r->from, r->to, err);
     if (rc == 0)
-        rc = es_coverage_each_gap(&r->arrived.verified, &r->rules, UINT64_MAX, fail_if_missing, r, err);
+        rc = es_coverage_each_gap(&r->arrived.verified, &r->rules, UINT64_MAX, report_if_missing, r, err);
+    if (rc == 0 && r->lacks_archives)
+        rc = es_fail(err, ESDB_ECORRUPT,
+                     "%s: archives are missing, so nothing was changed; put each at exactly that path there, or, if no "
+                     "copy is left, give it up with esdb-archive delete --lost",
+                     r->to);
     if (rc == 0 && r->unchecked)
         es_warn(
             ES_WARN_MISSING_ARCHIVES,

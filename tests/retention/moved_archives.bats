@@ -322,6 +322,34 @@ night() {
     assert_equal "$(esdb-read --all --system --count)" "$count"
 }
 
+@test "relocate names all missing archives at once" {
+    esdb-stream set --max-count 1 --archive=old '*'
+    night a b
+    night a
+    mv -T old new
+    rm new/{a,b}/0-3.archive
+    run -5 esdb-archive relocate old new
+    grep -o '[ab]/[0-9-]*\.archive' <<<"$output" | xargs esdb-archive delete --lost
+    assert_silent esdb-archive relocate old new
+    assert_silent esdb-verify -q
+}
+
+@test "both ways to record a move warn of a tmpfs, and remember its mount point" {
+    mount_disk
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    esdb-stream set --no-archive a
+    cp -a store twin
+    mv old/a disk
+    ESDB_NO_WARN='' run -0 esdb-archive relocate old disk
+    assert_output --partial '[volatile-archives]'
+    ESDB_NO_WARN='' run -0 esdb-archive delete -S twin --lost --archive=disk --archive=old
+    assert_output --partial '[volatile-archives]'
+    umount disk
+    run -6 esdb-archive verify --archive=disk
+    run -6 esdb-archive verify -S twin --archive=disk
+}
+
 @test "a backup keeps its copy of a moved archive until the new one is intact" {
     esdb-stream set --max-count 1 --archive a
     night a
