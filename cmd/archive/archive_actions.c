@@ -231,10 +231,8 @@ static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char
     if (!v.has_any && (v.status = check_reached(a, NULL)) != 0)
         return v.status;
     const int status = count == 0 ? check_complete(db, r, es_audit_verified(a, v.has_foreign)) : 0;
-    /* The list of a location that the store has left includes the archives of other stores. */
-    const bool is_empty = es_archive_is_known(a) ? !v.has_any : !v.has_own;
-    if (count == 0 && status == 0 && is_empty)
-        es_archive_caution_if_moved_away(a);
+    if (count == 0 && status == 0 && !v.has_own)
+        es_archive_caution_if_moved_away(a, v.has_any);
     return v.status != 0 ? v.status : status;
 }
 

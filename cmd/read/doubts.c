@@ -8,7 +8,6 @@
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/ops/reader_checks.h"
-#include "libcore/query/removals.h"
 
 #define DAY_US UINT64_C(86400000000)
 
@@ -69,23 +68,6 @@ static void hint_at_distinct(void) {
 
 /* ---- ranges ---- */
 
-/* Returns whether retention has removed events that were appended by then. True if in doubt. */
-static bool has_removed_until(esdb *db, uint64_t epoch_us) {
-    struct es_stream_filter streams;
-    struct esdb_query all;
-
-    esdb_query_init(&all);
-    all.flags |= ESDB_ALL;
-    all.until_us = epoch_us;
-    if (es_stream_filter_init(&streams, &all, NULL) != 0)
-        return true;
-
-    bool has_removed = es_removals_check(db, &streams, &all, 0, UINT64_MAX, NULL) != 0;
-
-    es_stream_filter_release(&streams);
-    return has_removed;
-}
-
 /* The day of the first event does not count, because a date alone means its midnight. */
 static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     struct esdb_query all;
@@ -101,7 +83,7 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us + DAY_US < e.epoch_us;
 
     esdb_cursor_close(cursor);
-    return is_before && !has_removed_until(db, epoch_us + DAY_US);
+    return is_before && !es_has_removed_until(db, epoch_us + DAY_US);
 }
 
 static void hint_at_log_time(esdb *db, const struct esdb_query *q) {

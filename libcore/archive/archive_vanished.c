@@ -134,12 +134,12 @@ static bool has_moved_unrecorded(esdb_archive *a) {
     return !a->db->settings.replicated && es_archive_index_expects_any(a) && lacks_expected(a);
 }
 
-void es_archive_caution_if_moved_away(esdb_archive *a) {
+void es_archive_caution_if_moved_away(esdb_archive *a, bool has_others) {
     struct esdb_error gap = {0};
     if (a->set || !es_wants_caution(ES_WARN_MISSING_ARCHIVES))
         return;
     const bool is_recorded = es_archive_is_noted(a);
-    if (is_recorded && has_moved_unrecorded(a))
+    if (is_recorded && !has_others && has_moved_unrecorded(a))
         es_caution(ES_WARN_MISSING_ARCHIVES,
                    "%s: has none of the archives that were written to it; if you have moved them, record that with "
                    "esdb-archive relocate, and verify and copy their new location instead",

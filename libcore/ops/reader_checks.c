@@ -16,6 +16,7 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/lost_versions.h"
+#include "libcore/query/removals.h"
 #include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
@@ -248,4 +249,20 @@ void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
     if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE)
         es_hint("older events were archived; %s%s includes them", ES_ADVICE("--with-archive"),
                 check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
+}
+
+bool es_has_removed_until(esdb *db, uint64_t epoch_us) {
+    struct es_stream_filter streams;
+    struct esdb_query all;
+
+    esdb_query_init(&all);
+    all.flags |= ESDB_ALL;
+    all.until_us = epoch_us;
+    if (es_stream_filter_init(&streams, &all, NULL) != 0)
+        return true;
+
+    bool has_removed = es_removals_check(db, &streams, &all, 0, UINT64_MAX, NULL) != 0;
+
+    es_stream_filter_release(&streams);
+    return has_removed;
 }

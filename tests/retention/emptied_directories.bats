@@ -50,7 +50,7 @@ expire() { esdb-archive delete -q --before 2200-01-01T00:00:00Z "$@"; }
     assert_silent esdb-doctor -q
     rm new/a/4-8.archive
     for check in 'esdb-archive verify' esdb-verify esdb-doctor; do
-        run -5 $check -q
+        run -5 eval "$check -q"
         assert_output --partial 'a/4-8.archive: is missing'
     done
     run -9 expire --strict a
