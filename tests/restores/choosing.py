@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
-from places import ChangeDirectory, Expire, Relocate
-from steps import Append, Erase, Inspect, MislayArchive, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
+from places import ChangeDirectory, Expire, ExpireDirectory, MislayArchive, Relocate
+from steps import Append, Erase, Inspect, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
-           'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5}
+           'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5, 'outlive directory': 1.5}
 
 
 class Chooser:
@@ -22,6 +22,7 @@ class Chooser:
         self.archives = self.random.choice((['own'], ['own', ''], ['own', 'own', 'own', 'outside'], ['', 'own', 'outside'], ['', '', 'own'],
                                             ['outside']))
         self.paddings = self.random.choice(([0, 0, 0, 33000], [0, 9000, 33000], [0, 33000, 33000]))
+        self.uses_policies = self.random.random() < 0.6
         self.number = 0
         self.names = ['']
 
@@ -38,8 +39,16 @@ class Chooser:
 
     def scavenge(self, stream: str = '', archive: str | None = None) -> Step:
         choice = self.random.choice
-        return Scavenge(self.next(), stream or choice(STREAMS * 2 + (COPIES,)), choice((0, 1, 1, 2)),
+        stream = stream or choice(STREAMS * 2 + (COPIES,))
+        if self.uses_policies and stream != COPIES and self.random.random() < 0.9:
+            archive = ''
+        return Scavenge(self.next(), stream, choice((0, 1, 1, 2)),
                         choice(self.archives) if archive is None else archive, self.random.random() < 0.9)
+
+    def first_steps(self) -> Iterator[Step]:
+        if self.uses_policies:
+            for stream in STREAMS:
+                yield SetArchive(self.next(), stream, self.random.choice([a for a in self.archives if a] + ['outside']))
 
     def name(self) -> str:
         return self.random.choice(self.names[-self.random.choice((6, 20, 1000)):])
@@ -108,6 +117,13 @@ class Chooser:
         for point in sorted(self.random.sample(points[-6:], 2), reverse=True):
             yield Restore(self.next(), 's', self.random.choice(('position', 'time')), point, 0, False)
 
+    def outlive_directory(self) -> Iterator[Step]:
+        """A policy gets a new directory, all archives in the old one expire, and then an archive is lost."""
+        stream = self.random.choice(STREAMS)
+        yield from (SetArchive(self.next(), stream, 'outside'), self.append(stream), Scavenge(self.next(), stream, 0, '', True))
+        yield from (ChangeDirectory(self.next()), self.append(stream), self.scavenge(stream, ''))
+        yield from (ExpireDirectory(self.next()), MislayArchive(self.next(), self.random.randrange(1000)))
+
     def some_steps(self) -> Iterator[Step]:
         match self.random.choices(list(self.weights), list(self.weights.values()))[0]:
             case 'append': yield self.append()
@@ -117,6 +133,7 @@ class Chooser:
             case 'change directory': yield ChangeDirectory(self.next())
             case 'relocate': yield Relocate(self.next(), self.random.randrange(1000))
             case 'expire': yield Expire(self.next(), self.random.randrange(1000))
+            case 'outlive directory': yield from self.outlive_directory()
             case 'nights': yield from self.nights(10)
             case 'erase': yield self.erase()
             case 'link': yield RunLink(self.next())
@@ -137,7 +154,7 @@ class Chooser:
 
 def steps_of(seed: int, count: int) -> list[Step]:
     chooser = Chooser(seed)
-    steps: list[Step] = []
+    steps = list(chooser.first_steps())
     while len(steps) < count:
         steps += chooser.some_steps()
-    return steps[:count - 1] + [Inspect(count)]
+    return steps[:count - 2] + [Inspect(count - 1), MislayArchive(count, chooser.random.randrange(1000))]

@@ -1,16 +1,21 @@
-"""The steps that give archives another directory, move them, and delete the old ones."""
+"""The steps that give archives another directory, move them, delete the old ones, and lose one."""
 
 from __future__ import annotations
 
 import dataclasses
+import glob
 import json
+import os
 import shlex
 import urllib.parse
 
 from checks import check_all_places, names, read_log
-from model import OWN, History, Span
+from model import OWN, Event, History, Span
 from steps import Step, place_by_policy, run_scavenge
 from world import World
+
+# With their statuses for an intact store. The doctor also warns of other things, such as an inherited directory.
+CHECKS = {'esdb-verify -q --strict': (0,), 'esdb-archive verify -q --strict': (0,), 'esdb-doctor -q': (0, 9)}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -56,38 +61,83 @@ class Relocate(Step):
         check_all_places(world, 'a relocation')
 
 
+def expire(world: World, last: Event) -> None:
+    """Deletes a stream's archives up to one of its events. The model knows no files, so it takes the versions from the output."""
+    store = world.store
+    place = store.archived[last]
+    policies = set(store.places_by_policy().values())
+    is_default = place in policies | {OWN} and policies <= {OWN} | {store.outside} & set(store.places)
+    words = ['esdb-archive', 'delete', *[f'--archive={place}'] * (not is_default), last.stream, '--before']
+    time = f"$(($(esdb-archive read --archive={place} '{last.stream}' --id {last.name} --jq .epoch_us) + 1))"
+    result = world.run(*words, str(last.epoch_us + 1), shown=f'{shlex.join(words)} {time}')
+    world.require(result, 'an expiry', 0)
+    keys = [json.loads(line) for line in result.out.splitlines()]
+    gone = [e for e in store.archived if any(e.stream == key['stream_id'] and key['from'] <= e.version <= key['to'] for key in keys)]
+    if young := [e for e in gone if e.epoch_us > last.epoch_us or e.stream != last.stream]:
+        raise world.diverged('an expiry deletes events that it should keep', names(young))
+    span = world.note_end(read_log(world).end)
+    if keys:
+        store.expiry_end = span.end
+    for event in gone:
+        if store.archived[event] in (policies | {OWN} if is_default else {place}):  # otherwise it was a spare copy
+            del store.archived[event]
+            store.expired[event] = span
+    world.counts['expired archives'] += len(keys)
+    check_all_places(world, 'an expiry')
+
+
 @dataclasses.dataclass(frozen=True)
 class Expire(Step):
-    """Deletes a stream's archives up to one of its events. The model knows no files, so it takes the versions from the output."""
+    choice: int
+
+    def apply(self, world: World) -> None:
+        events = sorted(world.store.in_archives())
+        if events and not world.is_away and not world.store.unfinished:
+            expire(world, events[self.choice % len(events)])
+
+
+@dataclasses.dataclass(frozen=True)
+class ExpireDirectory(Step):
+    """All archives expire in the newest directory that no longer gets any. The store keeps it on record."""
+
+    def apply(self, world: World) -> None:
+        store = world.store
+        former = [place for place in store.places if place != store.outside]
+        if former and not world.is_away and not store.unfinished:
+            for last in {e.stream: e for e in sorted(store.in_archives(former[-1]))}.values():
+                expire(world, last)
+
+
+def archive_of(world: World, event: Event) -> str:
+    for path in sorted(glob.glob(f'{world.store.archived[event]}/{urllib.parse.quote(event.stream)}/*.archive', root_dir=world.path)):
+        first, last = map(int, os.path.basename(path).removesuffix('.archive').split('-'))
+        if first <= event.version <= last:
+            return path
+    raise world.diverged('an archived event has no file in its place', names([event]))
+
+
+@dataclasses.dataclass(frozen=True)
+class MislayArchive(Step):
+    """While all directories are there, every check notices the loss of an archive that has the only copy of an event."""
 
     choice: int
 
     def apply(self, world: World) -> None:
         store = world.store
-        events = sorted(store.in_archives())
-        if not events or world.is_away or store.unfinished:
+        events = sorted(store.in_archives() - store.spare)
+        if not events or world.is_away:
             return
-        last = events[self.choice % len(events)]
-        place = store.archived[last]
-        policies = set(store.places_by_policy().values())
-        is_default = place in policies | {OWN} and policies <= {OWN} | {store.outside} & set(store.places)
-        words = ['esdb-archive', 'delete', *[f'--archive={place}'] * (not is_default), last.stream, '--before']
-        time = f"$(($(esdb-archive read --archive={place} '{last.stream}' --id {last.name} --jq .epoch_us) + 1))"
-        result = world.run(*words, str(last.epoch_us + 1), shown=f'{shlex.join(words)} {time}')
-        world.require(result, 'an expiry', 0)
-        keys = [json.loads(line) for line in result.out.splitlines()]
-        gone = [e for e in store.archived if any(e.stream == key['stream_id'] and key['from'] <= e.version <= key['to'] for key in keys)]
-        if young := [e for e in gone if e.epoch_us > last.epoch_us or e.stream != last.stream]:
-            raise world.diverged('an expiry deletes events that it should keep', names(young))
-        span = world.note_end(read_log(world).end)
-        if keys:
-            store.expiry_end = span.end
-        for event in gone:
-            if store.archived[event] in (policies | {OWN} if is_default else {place}):  # otherwise it was a spare copy
-                del store.archived[event]
-                store.expired[event] = span
-        world.counts['expired archives'] += len(keys)
-        check_all_places(world, 'an expiry')
+        path = archive_of(world, events[self.choice % len(events)])
+        for check, statuses in CHECKS.items():
+            world.require(world.ask(*check.split()), f'while no archive is lost, {check}', *statuses)
+        os.rename(world.at(path), world.at('mislaid'))
+        for check in CHECKS:
+            if (result := world.ask(*check.split())).status != 5:
+                world.last_question = f'rm {path}; {check}'
+                world.complain(f'{check} misses the loss of an archive', f'{result} {result.out[:600]}')
+        os.rename(world.at('mislaid'), world.at(path))
+        world.counts['mislaid archives'] += 1
+        world.counts['archives mislaid beside an emptied directory'] += not all(map(store.in_archives, store.places))
 
 
 def take_later_changes(past: History, source: History) -> None:

@@ -323,28 +323,6 @@ class Mount(Step):
             world.is_away = False
 
 
-@dataclasses.dataclass(frozen=True)
-class MislayArchive(Step):
-    """The loss of an archive in the store is noticed."""
-
-    choice: int
-
-    def apply(self, world: World) -> None:
-        if not (events := sorted(world.store.in_archives(OWN) - world.store.spare)):
-            return
-        event = events[self.choice % len(events)]
-        folder = event.stream.replace('$', '%24').replace(':', '%3A')
-        for path in glob.glob(f'{OWN}/{folder}/*.archive', root_dir=world.path):
-            first, last = map(int, os.path.basename(path).removesuffix('.archive').split('-'))
-            if first <= event.version <= last:
-                check_verifies(world, 'daily use')
-                os.rename(world.at(path), world.at('mislaid'))
-                if world.ask('esdb-verify', '-q', 's').status != 5:
-                    world.last_question = f'rm {path}; {world.last_question}'
-                    world.complain('esdb-verify misses the loss of an archive', path)
-                os.rename(world.at('mislaid'), world.at(path))
-
-
 def truncates_erased(store: History, before: History | None, unread: set[Event]) -> bool:
     """Whether a new truncation covers an unread event that had been erased. It records only the positions of its first and last
     event, so a reader that stands between them cannot tell whether it has missed any other."""
