@@ -27,6 +27,11 @@ night() {
     esdb-scavenge -q
 }
 
+# copy_archives DIRECTORY: the recipe from the manual of 1.1, which is still in people's jobs.
+copy_archives() {
+    esdb-archive verify -q --strict --archive "$1" && rsync -a --delete --exclude '.*' --exclude lost+found "$1/" mirror/
+}
+
 @test "readers of archives name a disk that is not mounted" {
     mount_disk
     esdb-stream set --max-count 1 --archive=disk '*'
@@ -102,23 +107,22 @@ night() {
     assert_equal "$(esdb-read log-a --with-archive --count)" 4
 }
 
-@test "the guide's copy of archives follows a deletion, but neither damage nor an empty mount point" {
-    eval "$(sed -n '/^copy_archives() {/,/^}/{s/cold/old/g; p}' "$REPO/docs/operating/archives.md")"
+@test "a verified copy of one directory follows a deletion, but neither damage nor an empty mount point" {
     esdb-stream set --max-count 1 --archive=old '*'
     night a b
-    assert_silent copy_archives
+    assert_silent copy_archives old
     assert_exists mirror/b/0-3.archive
     esdb-archive delete -q b/0-3.archive
-    assert_silent copy_archives
+    assert_silent copy_archives old
     assert_not_exists mirror/b/0-3.archive
 
     mv old/a/0-3.archive intact
     echo damage >old/a/0-3.archive
-    run -5 copy_archives
+    run -5 copy_archives old
     rm -r old/*
-    run -5 copy_archives
+    run -5 copy_archives old
     esdb-stream set --archive=new '*'
-    run -5 copy_archives
+    run -5 copy_archives old
     cmp intact mirror/a/0-3.archive
 }
 
@@ -427,19 +431,18 @@ night() {
     assert_output --regexp 'disk: .*erasures no longer search it \[incomplete-erasure\]'
 }
 
-@test "the guide's copy of archives keeps a lost one while a former directory is away, and skips lost+found" {
-    eval "$(sed -n '/^copy_archives() {/,/^}/{s/cold/new/g; p}' "$REPO/docs/operating/archives.md")"
+@test "a verified copy of one directory keeps a lost one while a former directory is away, and skips lost+found" {
     esdb-stream set --max-count 1 --archive=old '*'
     night a
     esdb-stream set --archive=new '*'
     night a b
     mv old away
     mkdir new/lost+found
-    assert_silent copy_archives
+    assert_silent copy_archives new
     assert_not_exists mirror/lost+found
     rm new/a/4-8.archive
     assert_silent esdb-archive verify -q --archive new
-    run -9 copy_archives
+    run -9 copy_archives new
     assert_output --partial "a/4-8.archive: is missing from $here/new, unless it is in $here/old"
     assert_exists mirror/a/4-8.archive
 }
