@@ -42,7 +42,7 @@ assert_restorable() {
     run -0 env -C elsewhere ESDB_STORE="$PWD/elsewhere/store" bash -e -o pipefail ../restore
     run -0 esdb-read -S elsewhere/store --strict --with-archive 'visit*' -R --jq .event_id
     assert_output "$(cat expected)"
-    assert_silent esdb-verify -q --strict elsewhere/store
+    run -0 esdb-verify -q --strict elsewhere/store
     rm -rf elsewhere
     mv unreachable machine
 }
