@@ -60,6 +60,7 @@ class History:
     size_limits: dict[int, tuple[str, int]] = dataclasses.field(default_factory=dict)  # stream and size, by the position of the record
     archive_policies: dict[int, tuple[str, str]] = dataclasses.field(default_factory=dict)  # likewise stream and place; '': withdrawn
     moves: dict[str, tuple[str, Span]] = dataclasses.field(default_factory=dict)  # where the archives of a former place are now
+    given_up: dict[str, int] = dataclasses.field(default_factory=dict)  # emptied places, with the position after that record
     expired: dict[Event, Span] = dataclasses.field(default_factory=dict)  # their archives were deleted
     lost: set[Event] = dataclasses.field(default_factory=set)  # in a salvage; an archive that passes them gives them up
     left_out: set[Event] = dataclasses.field(default_factory=set)  # erased; a restore has kept the record that calls them archived

@@ -11,7 +11,7 @@ import urllib.parse
 
 from checks import check_all_places, names, read_log
 from model import OWN, Event, History, Span
-from steps import Step, place_by_policy, run_scavenge
+from steps import Step, give_up, place_by_policy, run_scavenge
 from world import World
 
 # With their statuses for an intact store. The doctor also warns of other things, such as an inherited directory.
@@ -152,7 +152,7 @@ def take_later_changes(past: History, source: History) -> None:
 
 
 def repeat_later_changes(world: World, end: int) -> None:
-    """Tells a store that was restored to the position `end` of the archives that have expired or were moved since."""
+    """Tells a store that was restored to the position `end` of what has expired, was moved or was given up since."""
     store = world.store
     store.expired = {e: span for e, span in store.expired.items() if e in store.removed}
     later = [e for e, span in store.expired.items() if span.end > end]
@@ -165,3 +165,7 @@ def repeat_later_changes(world: World, end: int) -> None:
     for old, (new, span) in list(store.moves.items()):
         if span.end > end:
             relocate(world, old, new, 0, 4)
+    for place, record_end in store.given_up.items():
+        if record_end > end and place not in store.places:
+            give_up(world, place, 0, 4)
+            world.note_end(store.given_up[place])

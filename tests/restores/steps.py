@@ -225,12 +225,17 @@ class Inspect(Step):
         count_merges_and_summaries(world)
 
 
+def give_up(world: World, place: str, *statuses: int) -> None:
+    world.require(world.run('esdb-archive', 'delete', '-q', '--lost', f'--archive={place}'), 'giving up an empty place', *statuses)
+    world.store.given_up[place] = read_log(world).end
+
+
 def give_up_emptied_places(world: World) -> bool:
-    """Follows the advice for places from which erasures have taken every archive. What tells them from a disk that is not mounted
+    """Follows the advice for places from which erasures or expiry have taken every archive. What tells them from a disk that is not mounted
     is a derived file, which a restored store lacks."""
     emptied = [place for place in world.store.places if not glob.glob(f'{place}/*/*.archive', root_dir=world.path)]
     for place in emptied:
-        world.require(world.run('esdb-archive', 'delete', '-q', '--lost', f'--archive={place}'), 'giving up an empty place', 0)
+        give_up(world, place, 0)
         world.store.places.remove(place)
     return bool(emptied)
 

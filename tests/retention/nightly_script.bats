@@ -1,5 +1,4 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2016 # the backquotes of Markdown
 # The nightly script of docs/operating/archives.md, and that guide's steps for restoring from what the script has saved.
 load ../lib/load
 
