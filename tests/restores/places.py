@@ -167,5 +167,5 @@ def repeat_later_changes(world: World, end: int) -> None:
             relocate(world, old, new, 0, 4)
     for place, record_end in store.given_up.items():
         if record_end > end and place not in store.places:
-            give_up(world, place, 0, 4)
+            give_up(world, place)
             world.note_end(store.given_up[place])

@@ -99,7 +99,7 @@ def place_by_policy(world: World, stream: str) -> str:
 def replace_unused_directories(world: World) -> None:
     """An erasure would ask for the directory of an inherited policy, even if only the abandoned history has used it."""
     for stream, place in world.store.places_by_policy().items():
-        if place not in world.store.places:
+        if place not in world.store.places or not world.store.in_archives(place):
             place_by_policy(world, stream)
 
 
@@ -225,8 +225,9 @@ class Inspect(Step):
         count_merges_and_summaries(world)
 
 
-def give_up(world: World, place: str, *statuses: int) -> None:
-    world.require(world.run('esdb-archive', 'delete', '-q', '--lost', f'--archive={place}'), 'giving up an empty place', *statuses)
+def give_up(world: World, place: str) -> None:
+    """A store that was restored to a point before it first archived there does not know the place, and says so with status 4."""
+    world.require(world.run('esdb-archive', 'delete', '-q', '--lost', f'--archive={place}'), 'giving up an empty place', 0, 4)
     world.store.given_up[place] = read_log(world).end
 
 
@@ -235,7 +236,7 @@ def give_up_emptied_places(world: World) -> bool:
     is a derived file, which a restored store lacks."""
     emptied = [place for place in world.store.places if not glob.glob(f'{place}/*/*.archive', root_dir=world.path)]
     for place in emptied:
-        give_up(world, place, 0)
+        give_up(world, place)
         world.store.places.remove(place)
     return bool(emptied)
 
