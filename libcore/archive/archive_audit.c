@@ -214,10 +214,12 @@ static uint64_t first_reused_version(esdb_archive *a, const struct es_archive_en
     return first;
 }
 
-/* An archive of an abandoned history must not hide the loss of the store's own. Only an audit that reads archives can tell. */
+/* An archive of an abandoned history must not hide the loss of the store's own. Only its manifest tells them apart.
+ * A restore leaves no such archive in the store's own folder, so a quick audit reads the manifests only in other places. */
 static void add_intact(struct auditor *x, esdb_archive *a, size_t place, const struct es_archive_entry *e) {
     char key[FMT_ARCHIVE_KEY_ROOM];
-    const bool reads = x->request->depth == ES_AUDIT_DEEP || x->out->places[place].is_verified;
+    const bool reads = x->request->depth == ES_AUDIT_DEEP || x->out->places[place].is_verified ||
+                       (x->request->depth == ES_AUDIT_QUICK && place > 0);
     const uint64_t reused = reads ? first_reused_version(a, e) : UINT64_MAX;
     if (reused <= e->from)
         return;

@@ -372,6 +372,22 @@ copy_archives() {
     assert_not_exists backup/archive/a/0-3.archive
 }
 
+@test "the doctor notices a lost archive of a restored store although its original has one with the same key" {
+    esdb-stream set --max-count 1 --archive=old a
+    night a
+    esdb-backup -q ./backup
+    night a
+    export ESDB_STORE=$PWD/restored
+    esdb-backup restore -q ./backup restored
+    esdb-stream set --archive=new a
+    night a
+    assert_silent esdb-doctor -q
+    rm new/a/4-8.archive
+    assert_exists old/a/4-8.archive
+    run -5 esdb-doctor -q
+    assert_output --partial 'is missing'
+}
+
 @test "deleting from a mirror does not hide the loss of the original" {
     esdb-stream set --max-count 1 --archive=old a
     events 5 b | esdb-append -q
