@@ -130,7 +130,7 @@ replace_original() {
     run -9 esdb-read a --with-archive --id 2.1
     run -9 esdb-read a --with-archive --count
     assert_output --partial cold/a/3-8.archive
-    run -9 esdb-doctor -q
+    run -5 esdb-doctor -q
     assert_output --partial cold/a/3-8.archive
 }
 
