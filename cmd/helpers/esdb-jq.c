@@ -22,6 +22,7 @@
 #include "cmd/helpers/jq/large_number.h"
 #include "cmd/helpers/jq/native_program.h"
 #include "cmd/helpers/jq/reason.h"
+#include "cmd/helpers/jq/searches.h"
 #include "cmd/helpers/jq/time_limit.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
@@ -45,6 +46,7 @@ struct program {
 
 static struct es_jq_start start;
 static struct program program, guard;
+static struct searches searches;
 static char *source; /* the text of the program */
 static jv arguments;
 static jv_parser *parser;
@@ -316,6 +318,23 @@ static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
     return a.verdict;
 }
 
+static void prepare_program(void) {
+    if (start.mode == ES_JQ_TRANSFORM && strcmp(source, ".") == 0) {
+        program.run = print_one;
+        return;
+    }
+    program.run = start.mode == ES_JQ_SELECT ? select_one : transform_one;
+    program.jq = compile(start.program_len);
+    if (!program.jq) {
+        if (reason.len == 0)
+            reason_set_string("it does not compile");
+        refuse(ES_JQ_REFUSED);
+    }
+    if (start.mode != ES_JQ_REDUCE)
+        program.native = native_program_open((struct esdb_text){source, start.program_len});
+    program.run_natively = start.mode == ES_JQ_SELECT ? select_natively : transform_natively;
+}
+
 /* ---- lines of several texts ---- */
 
 /* Removes the first text from a line, and returns it. */
@@ -396,10 +415,29 @@ static enum verdict reduce_line(struct esdb_text line) {
     return YES;
 }
 
+static enum verdict search_line(struct esdb_text line) {
+    const struct esdb_text json = take_text(&line);
+
+    begin_input(line.len);
+    const enum es_regex_result result = searches_run(&searches, line);
+
+    if (result == ES_SEARCH_FAILED)
+        return FAILED;
+    if (result == ES_SEARCH_NOT_FOUND)
+        return start.mode == ES_JQ_SELECT ? NO : YES; /* a transformation succeeds without an output */
+    if (json.len == 0)
+        return YES;
+    if (!program.run)
+        prepare_program();
+    return run_or_recall(&program, json);
+}
+
 static enum verdict do_line(struct esdb_text line) {
     output_count = 0;
     if (start.mode == ES_JQ_REDUCE)
         return reduce_line(line);
+    if (start.flags & ES_JQ_SEARCHES)
+        return search_line(line);
     if (start.guard_len > 0 && guard_stops(take_text(&line)))
         return YES;
     return run_or_recall(&program, line);
@@ -495,10 +533,13 @@ static char *get_text(uint32_t len) {
 
 static void receive_program(void) {
     source = get_text(start.program_len);
-    char *json = get_text(start.arguments_len);
+    char *text = get_text(start.arguments_len);
+    const bool has_searches = start.flags & ES_JQ_SEARCHES;
 
-    arguments = start.arguments_len > 0 ? jv_parse_sized(json, (int)start.arguments_len) : jv_object();
-    free(json);
+    if (has_searches)
+        searches_init(&searches, (struct esdb_text){text, start.arguments_len});
+    arguments = start.arguments_len > 0 && !has_searches ? jv_parse_sized(text, (int)start.arguments_len) : jv_object();
+    free(text);
     if (jv_get_kind(arguments) != JV_KIND_OBJECT) {
         reason_set_string("the arguments are no JSON object");
         refuse(ES_JQ_REFUSED);
@@ -507,23 +548,6 @@ static void receive_program(void) {
         reason_set_string("the program holds a NUL character");
         refuse(ES_JQ_REFUSED);
     }
-}
-
-static void prepare_program(void) {
-    if (start.mode == ES_JQ_TRANSFORM && strcmp(source, ".") == 0) {
-        program.run = print_one;
-        return;
-    }
-    program.run = start.mode == ES_JQ_SELECT ? select_one : transform_one;
-    program.jq = compile(start.program_len);
-    if (!program.jq) {
-        if (reason.len == 0)
-            reason_set_string("it does not compile");
-        refuse(ES_JQ_REFUSED);
-    }
-    if (start.mode != ES_JQ_REDUCE)
-        program.native = native_program_open((struct esdb_text){source, start.program_len});
-    program.run_natively = start.mode == ES_JQ_SELECT ? select_natively : transform_natively;
 }
 
 int main(void) {
@@ -555,7 +579,8 @@ int main(void) {
     parser = jv_parser_new(0);
     event = jv_invalid();
     receive_program();
-    prepare_program();
+    if (!(start.flags & ES_JQ_COMPILES_LATE))
+        prepare_program();
     reply(ES_JQ_READY);
     serve();
 }

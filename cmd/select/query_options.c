@@ -8,6 +8,7 @@
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
 #include "libcore/filter/grep.h"
+#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/syntax/named_field.h"
@@ -159,22 +160,19 @@ struct es_log_time *cmd_log_time(void) {
 /* jq compiles a regular expression only when it meets an event, and by then a subscription would have saved it. If jq cannot run
  * here, the read reports that. */
 static void check_grep_pattern(struct esdb_text pattern) {
-    const struct esdb_text name = FMT_TEXT("x");
-    const struct esdb_event e = {.stream_id = name, .event_id = name, .event_type = name, .data = FMT_TEXT("\"\"")};
-    struct esdb_jq_failures failures = {0};
-    struct es_buffer program = {0};
-    struct esdb_text lines;
-    esdb_jq *jq;
+    struct es_buffer condition = {0}, line = {0};
+    struct es_jq_results results;
+    struct es_jq *jq = NULL;
 
-    es_grep_put_condition(&program, &pattern, 1, chosen.ignores_case, false);
-    if (esdb_jq_open(cmd_buffer_text(&program), &(struct esdb_jq_options){0}, &jq, NULL) == 0) {
-        if (esdb_jq_put(jq, &e, NULL) == 0 && esdb_jq_take(jq, true, &lines, NULL) == 0)
-            esdb_jq_get_failures(jq, &failures);
-        esdb_jq_close(jq);
-    }
-    es_buffer_release(&program);
-    if (failures.count > 0)
-        cmd_usage_error("--grep '%.*s': %s; for plain text, leave out -E", (int)pattern.len, pattern.at, failures.text);
+    es_grep_put_condition(&condition, &pattern, 1, chosen.ignores_case, false);
+    es_jq_search_put(&line, &(struct esdb_event){0});
+    if (!line.failed && es_jq_search_open(cmd_buffer_text(&condition), 0, &jq, NULL) == 0 &&
+        es_jq_send(jq, &line, 1, NULL) == 0 && es_jq_receive(jq, &results, NULL) == 0 && results.failed > 0)
+        cmd_usage_error("--grep '%.*s': %.*s; for plain text, leave out -E", (int)pattern.len, pattern.at,
+                        (int)results.failure.len, results.failure.at);
+    es_jq_close(jq);
+    es_buffer_release(&line);
+    es_buffer_release(&condition);
 }
 
 void cmd_select(struct esdb_query *q, char *const *names, int count) {

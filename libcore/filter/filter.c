@@ -10,6 +10,7 @@
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/filter/native/search.h"
 #include "libcore/filter/syntax/named_field.h"
 #include "libcore/filter/union.h"
 
@@ -95,10 +96,12 @@ static int copy_types(struct es_filter *f, const struct esdb_query *q) {
 static int compile_select(struct es_filter *f, struct esdb_text program, struct esdb_error *err) {
     int rc = keep(f, program, &f->program);
     if (rc == 0)
-        rc = es_predicate_compile(f->program, &f->select, err);
+        rc = es_search_split(f->program, &f->memory, &f->searches, &f->rest);
+    if (rc == 0)
+        rc = es_predicate_compile(f->rest, &f->select, err);
     f->asks_always = rc == ESDB_END;
     if (f->asks_always)
-        rc = es_predicate_compile_guard(f->program, &f->select);
+        rc = es_predicate_compile_guard(f->rest, &f->select);
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -141,7 +144,8 @@ static int compile_match(struct es_filter *f, struct esdb_text match, struct esd
 }
 
 int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_error *err) {
-    *f = (struct es_filter){.all_tags = q->flags & ESDB_ALL_TAGS, .invert = q->flags & ESDB_INVERT};
+    *f = (struct es_filter){
+        .all_tags = q->flags & ESDB_ALL_TAGS, .invert = q->flags & ESDB_INVERT, .timeout_ms = q->select_timeout_ms};
     int rc = copy_types(f, q);
     if (rc == 0)
         rc = copy_texts(f, &f->ids, q->ids, q->id_count);
@@ -259,12 +263,24 @@ static enum es_verdict verdict_of(const struct es_filter *f, bool passes) {
     return es_filter_decide(f, passes) ? ES_VERDICT_YES : ES_VERDICT_NO;
 }
 
-static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,
-                                       struct es_mixed_types *noted) {
+static enum es_verdict judge_by_rest(const struct es_filter *f, const struct esdb_event *e,
+                                     struct es_mixed_types *noted) {
     if (!f->select)
         return f->asks_always ? ES_VERDICT_ASK : verdict_of(f, true);
     int answer = es_predicate_eval_noting(f->select, e, noted);
     return answer == ES_PREDICATE_ASK ? ES_VERDICT_ASK : verdict_of(f, answer == ES_PREDICATE_YES);
+}
+
+enum es_verdict es_filter_judge_found(const struct es_filter *f, const struct esdb_event *e) {
+    return judge_by_rest(f, e, NULL);
+}
+
+static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,
+                                       struct es_mixed_types *noted) {
+    if (!f->searches)
+        return judge_by_rest(f, e, noted);
+    const enum es_verdict if_not_found = verdict_of(f, false);
+    return es_filter_judge_found(f, e) == if_not_found ? if_not_found : ES_VERDICT_ASK;
 }
 
 /* A thread that reads ahead also meets events that are deleted or beyond the limit, which must cause no warning. */

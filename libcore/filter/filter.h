@@ -14,6 +14,7 @@ struct es_grep;
 struct es_literal;
 struct es_log_time;
 struct es_predicate;
+struct es_search;
 
 /* Copied strings of a query. */
 struct es_texts {
@@ -42,7 +43,10 @@ struct es_filter {
     struct es_predicate *match; /* owned; NULL: none */
     struct es_predicate *select;
     struct esdb_text program;                 /* the --select expression; at == NULL: none */
-    bool asks_always;                         /* --select has no native form; `select` is its guard, if it has one */
+    struct es_search *searches;               /* those of -E, which are a part of it; NULL: none */
+    struct esdb_text rest;                    /* the expression without them, of which `select` is made */
+    uint32_t timeout_ms;                      /* --select-timeout; 0: the default */
+    bool asks_always;                         /* `rest` has no native form; `select` is its guard, if it has one */
     struct es_grep *grep;                     /* owned; NULL: none */
     struct es_log_time *log_time;             /* likewise; `invert` does not apply to it */
     struct es_parser *parser;                 /* likewise; `match`, `select` and `log_time` see its result */
@@ -86,6 +90,9 @@ int es_filter_apply(struct es_filter *f, struct esdb_event *e, enum es_verdict *
  * `room` tells what became of parsing: its data is empty if the event is unchanged, and the verdict is void if that buffer has failed. */
 enum es_verdict es_filter_judge_ahead(const struct es_filter *f, struct esdb_event *e, struct es_parsed *room);
 enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e);
+
+/* For an event with ES_VERDICT_ASK: returns its verdict if the searches find something in it. */
+enum es_verdict es_filter_judge_found(const struct es_filter *f, const struct esdb_event *e);
 
 /* Reads the own time of a stored event into *logged_us, or 0. Only a line of text, which may inherit one, gives ES_LOGGED_NONE. */
 enum es_logged es_filter_read_time(const struct es_filter *f, struct esdb_event e, struct es_parsed *room,

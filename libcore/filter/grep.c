@@ -10,6 +10,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/search.h"
 #include "libcore/os/utf8_locale.h"
 
 /* Data that must be decoded or lowered is searched piece by piece, so that a search allocates nothing and cannot fail. Each piece
@@ -115,8 +116,7 @@ void es_grep_put_condition(struct es_buffer *b, struct esdb_text *texts, size_t 
                            bool is_parsed) {
     struct es_buffer quoted = {0};
     qsort(texts, count, sizeof *texts, fmt_text_order);
-    es_buffer_printf(b, "(if .data != null then %s | tostring else .data_base64 // \"\" | @base64d end | ",
-                     is_parsed ? "(.data | objects | .line | strings) // .data" : ".data");
+    es_buffer_add_string(b, is_parsed ? ES_SEARCH_IN_LINE : ES_SEARCH_IN_DATA);
     for (size_t i = 0; i < count; i++) {
         es_buffer_clear(&quoted);
         es_put_text(&quoted, NULL, texts[i]);

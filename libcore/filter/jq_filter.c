@@ -1,30 +1,44 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/event_copy.h"
+#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/logged_us.h"
 
 #define SIZE_FIRST 8u
 #define SIZE_MAX_EVENTS 4096u
 #define BYTES_MAX (1u << 20) /* size of the waiting events if few of them need jq */
 
-void es_select_init(struct es_select *s, const struct es_filter *f, uint32_t timeout_ms) {
+void es_select_init(struct es_select *s, const struct es_filter *f) {
     *s = (struct es_select){.filter = f, .size = SIZE_FIRST, .queue.takes_events = true};
-    s->queue.options = (struct es_jq_options){.timeout_ms = timeout_ms, .timeout_option = "--select-timeout"};
 }
 
 void es_select_release(struct es_select *s) {
     es_jq_queue_release(&s->queue);
 }
 
+/* The filter may be compiled after es_select_init(). */
+static void set_program(struct es_select *s) {
+    const struct es_filter *f = s->filter;
+    s->queue.program = f->rest;
+    s->queue.options = (struct es_jq_options){.timeout_ms = f->timeout_ms, .timeout_option = "--select-timeout"};
+    if (f->searches) {
+        s->queue.options.searches = f->program;
+        s->queue.options.compiles_late = !f->asks_always;
+    }
+}
+
 int es_select_start(struct es_select *s, struct esdb_error *err) {
-    s->queue.program = s->filter->program;
+    set_program(s);
     return es_jq_queue_start(&s->queue, err);
 }
 
-static int add(struct es_jq_queue *q, const struct esdb_event *e, bool ask, struct esdb_error *err) {
+static int add(struct es_select *s, const struct esdb_event *e, bool ask, struct esdb_error *err) {
+    struct es_jq_queue *q = &s->queue;
     uint64_t logged_us = es_logged_us(e);
     es_event_save(e, &q->open.notes);
     es_buffer_add(&q->open.notes, &logged_us, sizeof logged_us);
-    if (ask)
+    if (ask && s->filter->searches && es_filter_judge_found(s->filter, e) != ES_VERDICT_ASK)
+        es_jq_search_put(&q->open.lines, e); /* it passes the rest, or nobody would ask */
+    else if (ask)
         es_jq_queue_put_event(q, e);
     return es_jq_queue_add(q, e->position, err);
 }
@@ -33,16 +47,16 @@ static int add(struct es_jq_queue *q, const struct esdb_event *e, bool ask, stru
 static int fill(struct es_select *s, const struct esdb_event *first, es_select_source source, void *context,
                 struct esdb_error *err) {
     struct es_jq_queue *q = &s->queue;
-    q->program = s->filter->program;
+    set_program(s);
     s->err = (struct esdb_error){0};
-    int rc = first ? add(q, first, true, err) : 0;
+    int rc = first ? add(s, first, true, err) : 0;
     while (rc == 0 && s->rc == 0 && q->open.asked < s->size && !es_jq_queue_is_full(q) &&
            q->open.notes.len < BYTES_MAX) {
         struct esdb_event e;
         enum es_verdict verdict;
         s->rc = source(context, &e, &verdict, &s->err);
         if (s->rc == 0)
-            rc = add(q, &e, verdict == ES_VERDICT_ASK, err);
+            rc = add(s, &e, verdict == ES_VERDICT_ASK, err);
     }
     if (s->size < SIZE_MAX_EVENTS)
         s->size *= 2;

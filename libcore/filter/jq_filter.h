@@ -19,7 +19,7 @@ struct es_select {
 /* Returns the next candidate: 0 and *verdict yes or ask, or any other result of esdb_cursor_next(). */
 typedef int (*es_select_source)(void *context, struct esdb_event *e, enum es_verdict *verdict, struct esdb_error *err);
 
-void es_select_init(struct es_select *s, const struct es_filter *f, uint32_t timeout_ms);
+void es_select_init(struct es_select *s, const struct es_filter *f);
 void es_select_release(struct es_select *s);
 
 /* Starts jq immediately, so that errors in the expression are reported at once. ESDB_EUSAGE and other errors of

@@ -181,7 +181,9 @@ static int take_reply(struct es_link_copier *c, const struct es_jq_reply *r, str
     struct es_link_source s = source_of(r->note);
     struct esdb_text output = r->output;
     int outcome = ES_LINK_FAILED;
-    if (r->verdict != ES_JQ_FAILED)
+    if (r->verdict != ES_JQ_FAILED && r->output_count == 0) /* -E found nothing, so the wrapper did not run */
+        outcome = ES_LINK_NOTHING;
+    else if (r->verdict != ES_JQ_FAILED)
         outcome = es_link_add_copy(c->frame, c->link, &s, es_take_line(&output), &c->scratch, reason, err);
     else /* beyond the wrapper's reach */
         snprintf(reason, sizeof reason, "%.*s", (int)r->failure.len, r->failure.at);

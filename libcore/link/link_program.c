@@ -9,6 +9,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/filter/native/search.h"
 #include "libcore/schema/large_numbers.h"
 
 #define VERSION_KEY "schema_version"
@@ -31,10 +32,19 @@ static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text
 
 static int start_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq_queue *q,
                          struct es_buffer *text, struct esdb_error *err) {
+    struct es_pool memory = {0};
+    struct es_search *searches;
+    struct esdb_text rest;
     es_buffer_clear(text);
-    wrap(text, program, select);
+    if (es_search_split(select, &memory, &searches, &rest) == 0)
+        wrap(text, program, rest);
+    else
+        text->failed = true;
     q->program = es_buffer_text(text);
     q->options = (struct es_jq_options){.transform = true, .timeout_ms = timeout_ms, .timeout_option = "--jq-timeout"};
+    if (searches)
+        q->options.searches = select;
+    es_pool_release(&memory);
     q->retry = ES_JQ_RETRY_CRASHES;
     q->takes_events = true;
     q->ignores_rounding = true; /* a link restores such numbers, or the event fails */

@@ -88,7 +88,7 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
         rc = es_filter_init(&c->filter, q, err);
     if (rc == 0)
         rc = es_look_back_attach(&c->filter, c->db, q->as_of, err);
-    es_select_init(&c->select, &c->filter, q->select_timeout_ms);
+    es_select_init(&c->select, &c->filter);
     c->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     c->select.reports = q->flags & ES_REPORTS_SELECT;
     if (rc == 0 && !c->filter.is_silent)

@@ -147,7 +147,7 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
     u->step_max = q->step_max;
     u->next_position = q->from_position;
     u->queue.room = QUEUE_FIRST;
-    es_select_init(&u->select, &u->filter, q->select_timeout_ms);
+    es_select_init(&u->select, &u->filter);
     u->select.reports = q->flags & ES_REPORTS_SELECT;
     int rc = esdb_schemas_open(db, q->as_of, &u->schemas, err);
     if (rc == 0)

@@ -54,7 +54,7 @@ static int open_filters(esdb_archive_cursor *c, esdb *db, struct esdb_error *err
         rc = es_filter_init(&c->filter, &stored, err);
     if (rc == 0)
         rc = es_look_back_attach(&c->filter, NULL, UINT64_MAX, err);
-    es_select_init(&c->select, &c->filter, c->q.select_timeout_ms);
+    es_select_init(&c->select, &c->filter);
     c->select.reports = c->q.flags & ES_REPORTS_SELECT;
     if (rc == 0 && c->filter.program.at && c->filter.asks_always)
         rc = es_select_start(&c->select, err);

@@ -376,13 +376,19 @@ static enum es_jq_mode mode_of(const struct es_jq_options *o) {
     return o->reduces ? ES_JQ_REDUCE : ES_JQ_TRANSFORM;
 }
 
+static uint32_t flags_of(const struct es_jq_options *o) {
+    return (o->is_pure ? ES_JQ_IS_PURE : 0) | (o->times_batch ? ES_JQ_TIMES_BATCH : 0) |
+           (o->searches.at ? ES_JQ_SEARCHES : 0) | (o->compiles_late ? ES_JQ_COMPILES_LATE : 0);
+}
+
 static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb_error *err) {
     const struct es_jq_options *o = &jq->options;
-    struct esdb_text arguments = o->arguments.at ? o->arguments : FMT_TEXT("");
+    assert(!o->searches.at || (!o->arguments.at && o->guard_len == 0));
+    struct esdb_text arguments = o->arguments.at ? o->arguments : o->searches;
     struct es_jq_start start = {.magic = ES_JQ_MAGIC,
                                 .version = ES_JQ_VERSION,
                                 .mode = mode_of(o),
-                                .flags = (o->is_pure ? ES_JQ_IS_PURE : 0) | (o->times_batch ? ES_JQ_TIMES_BATCH : 0),
+                                .flags = flags_of(o),
                                 .guard_len = o->guard_len,
                                 .timeout_ms = o->timeout_ms,
                                 .timeout_more = o->timeout_ms / 5,
@@ -477,7 +483,7 @@ static int open_program(struct esdb_text program, const struct es_jq_options *o,
         es_jq_close(jq);
         return rc;
     }
-    jq->options.arguments = (struct esdb_text){NULL, 0}; /* still belongs to the caller */
+    jq->options.arguments = jq->options.searches = (struct esdb_text){NULL, 0}; /* they still belong to the caller */
     *out = jq;
     return 0;
 }

@@ -48,6 +48,8 @@ struct es_jq_options {
     size_t memory_max; /* bytes of address space of each helper; 0: 1 GiB (16 MiB of JSON may take 1 GiB) */
     unsigned helpers;  /* maximum number, 1 or 2; 0: one per core */
     struct esdb_text arguments; /* a JSON object: {"name": value} defines $name; at == NULL: none */
+    struct esdb_text searches;  /* instead of arguments: a condition whose searches precede the program (jq_search.h) */
+    bool compiles_late;         /* with `searches`: the program is known to be valid, and may never be needed */
     const char *timeout_option; /* the option that sets timeout_ms, such as "--select-timeout", for messages; or NULL */
 };
 

@@ -7,6 +7,7 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/filter/libjq/jq_numbers.h"
+#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/native/number.h"
 #include "libcore/filter/prune/pruner.h"
@@ -118,6 +119,10 @@ void es_jq_queue_put_event(struct es_jq_queue *q, const struct esdb_event *e) {
         q->open.lines.failed = true;
     else
         es_pruner_put(q->pruner, e, ES_JQ_SEPARATOR, &q->open.lines);
+    if (q->options.searches.at && !q->open.lines.failed) {
+        q->open.lines.len--; /* the newline */
+        es_jq_search_put(&q->open.lines, e);
+    }
     if (q->options.transform)
         q->open.whole_size += es_jq_whole_size(e);
 }
@@ -205,6 +210,8 @@ static bool find_large_number(struct esdb_text json, bool is_input, struct esdb_
 /* The line has only what the program may read. The native evaluator leaves such numbers to libjq. */
 static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const struct es_jq_reply *r) {
     struct esdb_text n;
+    if (q->options.searches.at) /* a search rounds nothing */
+        line.len = (size_t)((const char *)rawmemchr(line.at, ES_JQ_SEPARATOR) - line.at);
     const bool is_in_output = find_large_number(r->output, false, &n);
     q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
     if (q->ignores_rounding && !memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)) &&

@@ -10,8 +10,10 @@
  *                                      <-    es_jq_answer WORKING, now and then during a slow batch
  *                                      <-    es_jq_answer RESULTS, [output counts,] verdicts, reasons, [output]
  *
- * A line is one JSON text, with two exceptions in which ES_JQ_SEPARATOR stands between several. If the program has a guard, the
- * guard's input comes first, and may be empty. When reducing, a line is a state followed by events.
+ * A line is one JSON text, with three exceptions in which ES_JQ_SEPARATOR stands between several. If the program has a guard, the
+ * guard's input comes first, and may be empty. When reducing, a line is a state followed by events. With ES_JQ_SEARCHES, the
+ * program's input is followed by the event's data: JSON as it is stored, or ES_JQ_BINARY and base 64. The program runs only if
+ * the searches find something there, and if its input is not empty.
  */
 #ifndef ES_FILTER_LIBJQ_JQ_WIRE_H
 #define ES_FILTER_LIBJQ_JQ_WIRE_H
@@ -21,6 +23,7 @@
 #define ES_JQ_MAGIC 0x716a7365u /* "esjq" */
 #define ES_JQ_VERSION 2u
 #define ES_JQ_SEPARATOR '\x1e' /* cannot occur in JSON */
+#define ES_JQ_BINARY '='       /* cannot begin JSON */
 
 #define ES_JQ_PROGRAM_MAX (1u << 20)    /* bytes, including generated programs */
 #define ES_JQ_ARGUMENTS_MAX (64u << 20) /* bytes of JSON: the state of a fold may be passed as an argument */
@@ -32,8 +35,10 @@
 enum es_jq_mode { ES_JQ_SELECT = 0, ES_JQ_TRANSFORM = 1, ES_JQ_REDUCE = 2 };
 
 enum es_jq_flag {
-    ES_JQ_IS_PURE = 1,     /* equal inputs may share an answer */
-    ES_JQ_TIMES_BATCH = 2, /* the time limit is for a batch, not for each input */
+    ES_JQ_IS_PURE = 1,       /* equal inputs may share an answer */
+    ES_JQ_TIMES_BATCH = 2,   /* the time limit is for a batch, not for each input */
+    ES_JQ_SEARCHES = 4,      /* in place of the arguments comes a condition with searches (native/search.h) */
+    ES_JQ_COMPILES_LATE = 8, /* the program is compiled when an input first needs it */
 };
 
 /* The first message, followed by the program and a JSON object of named arguments (length 0: none). */

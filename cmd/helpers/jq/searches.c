@@ -1,0 +1,93 @@
+#include "cmd/helpers/jq/searches.h"
+
+#include <oniguruma.h>
+#include <unistd.h>
+
+#include "cmd/helpers/jq/reason.h"
+#include "format/text/base64.h"
+#include "format/text/utf8.h"
+
+struct compiled_pattern {
+    OnigRegex regex;
+    int status; /* of compiling it */
+    OnigErrorInfo error;
+};
+
+static void add_compiled(struct searches *s, const struct es_search_pattern *p) {
+    const OnigUChar *begin = (const OnigUChar *)p->text.at;
+    const OnigOptionType options = ONIG_OPTION_CAPTURE_GROUP | (p->ignores_case ? ONIG_OPTION_IGNORECASE : 0);
+    struct compiled_pattern c = {0};
+
+    c.status =
+        onig_new(&c.regex, begin, begin + p->text.len, options, ONIG_ENCODING_UTF8, ONIG_SYNTAX_PERL_NG, &c.error);
+    s->compiled = grow(s->compiled, (s->count + 1) * sizeof c);
+    s->compiled[s->count++] = c;
+}
+
+void searches_init(struct searches *s, struct esdb_text condition) {
+    struct esdb_text rest;
+
+    *s = (struct searches){0};
+    onig_initialize((OnigEncoding[]){ONIG_ENCODING_UTF8}, 1);
+    if (es_search_split(condition, &s->memory, &s->first, &rest) < 0)
+        _exit(ES_JQ_EXIT_MEMORY);
+    for (const struct es_search *search = s->first; search; search = search->next)
+        for (const struct es_search_pattern *p = search->patterns; p; p = p->next)
+            add_compiled(s, p);
+}
+
+/* Oniguruma needs valid UTF-8. libjq replaces what is not, so that a pattern meets the same characters as in jq. */
+static struct esdb_text make_valid(struct bytes *room, struct esdb_text text) {
+    if (fmt_utf8_valid(text.at, text.len, NULL))
+        return text;
+    jv valid = jv_string_sized(text.at, (int)text.len);
+    const size_t len = (size_t)jv_string_length_bytes(jv_copy(valid));
+    const char *copy = memcpy(reserve(room, len), jv_string_value(valid), len);
+
+    jv_free(valid);
+    return (struct esdb_text){copy, len};
+}
+
+static struct esdb_text subject_of(struct searches *s, const struct es_search *search, struct esdb_text data) {
+    const size_t size = ES_SUBJECT_ROOM(data.len);
+    char *room = reserve(&s->subject, size);
+    struct esdb_text subject = {room, 0};
+
+    if (data.len == 0 || *data.at != ES_JQ_BINARY)
+        subject = es_search_subject(search, data, room, size);
+    else if (fmt_base64_decode(data.at + 1, data.len - 1, room, &subject.len, NULL) != 0)
+        _exit(ES_JQ_EXIT_PROTOCOL);
+    return make_valid(&s->subject, subject);
+}
+
+static enum es_regex_result run_pattern(struct compiled_pattern *c, struct esdb_text subject) {
+    const OnigUChar *begin = (const OnigUChar *)subject.at, *end = begin + subject.len;
+    OnigUChar message[ONIG_MAX_ERROR_MESSAGE_LEN];
+    int status = c->status;
+
+    if (status == ONIG_NORMAL)
+        status = onig_search(c->regex, begin, end, begin, end, NULL, ONIG_OPTION_NONE);
+    if (status >= 0)
+        return ES_SEARCH_FOUND;
+    if (status == ONIG_MISMATCH)
+        return ES_SEARCH_NOT_FOUND;
+    onig_error_code_to_str(message, status, &c->error);
+    reason_set_value(jv_string_fmt("Regex failure: %s", (const char *)message));
+    return ES_SEARCH_FAILED;
+}
+
+enum es_regex_result searches_run(struct searches *s, struct esdb_text data) {
+    struct compiled_pattern *c = s->compiled;
+
+    for (const struct es_search *search = s->first; search; search = search->next) {
+        const struct esdb_text subject = subject_of(s, search, data);
+        enum es_regex_result result = ES_SEARCH_NOT_FOUND;
+
+        for (const struct es_search_pattern *p = search->patterns; p; p = p->next, c++)
+            if (result == ES_SEARCH_NOT_FOUND)
+                result = run_pattern(c, subject);
+        if (result != ES_SEARCH_FOUND)
+            return result;
+    }
+    return ES_SEARCH_FOUND;
+}
