@@ -10,7 +10,7 @@
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/predicate.h"
-#include "libcore/filter/native/search.h"
+#include "libcore/filter/native/requirements.h"
 #include "libcore/filter/syntax/named_field.h"
 #include "libcore/filter/union.h"
 
@@ -97,8 +97,10 @@ static int compile_select(struct es_filter *f, struct esdb_text program, struct 
     int rc = keep(f, program, &f->program);
     if (rc == 0)
         rc = es_search_split(f->program, &f->memory, &f->searches, &f->rest);
-    if (rc == 0)
-        rc = es_predicate_compile(f->rest, &f->select, err);
+    if (rc < 0)
+        return rc;
+    es_requirements_find(f->searches, &f->memory);
+    rc = es_predicate_compile(f->rest, &f->select, err);
     f->asks_always = rc == ESDB_END;
     if (f->asks_always)
         rc = es_predicate_compile_guard(f->rest, &f->select);
@@ -277,10 +279,11 @@ enum es_verdict es_filter_judge_found(const struct es_filter *f, const struct es
 
 static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,
                                        struct es_mixed_types *noted) {
-    if (!f->searches)
+    const int found = f->searches ? es_requirements_judge(f->searches, e) : ES_PREDICATE_YES;
+    if (found == ES_PREDICATE_YES)
         return judge_by_rest(f, e, noted);
     const enum es_verdict if_not_found = verdict_of(f, false);
-    return es_filter_judge_found(f, e) == if_not_found ? if_not_found : ES_VERDICT_ASK;
+    return found == ES_PREDICATE_NO || es_filter_judge_found(f, e) == if_not_found ? if_not_found : ES_VERDICT_ASK;
 }
 
 /* A thread that reads ahead also meets events that are deleted or beyond the limit, which must cause no warning. */

@@ -3,12 +3,15 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <wctype.h>
 
+#include "format/processor.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/filter/native/byte_sequences.h"
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/search.h"
 #include "libcore/os/utf8_locale.h"
@@ -26,6 +29,7 @@ struct es_grep {
     struct es_pool memory;
     const struct esdb_text *texts; /* in lower case if that is ignored */
     size_t count;
+    struct es_sequences beginnings; /* of the texts, if one pass for all of them is faster; otherwise empty */
     bool ignores_case;
     bool has_short_escape; /* a text has a character that JSON can escape other than by \u */
     locale_t utf8;         /* owned; only if case is ignored and a text is not ASCII */
@@ -159,11 +163,28 @@ static int prepare_text(struct es_grep *g, struct esdb_text *own, struct esdb_er
     return rc;
 }
 
+static int prepare_beginnings(struct es_grep *g) {
+    if (g->count == 1 || g->count > ES_SEQUENCES_MAX || !fmt_has_avx2())
+        return 0;
+    for (size_t i = 0; i < g->count; i++) {
+        const unsigned len = (unsigned)MIN(g->texts[i].len, ES_SEQUENCE_LEN_MAX);
+        struct es_byte_set *places = es_pool_alloc(&g->memory, len * sizeof *places);
+        if (!places)
+            return -ENOMEM;
+        for (unsigned k = 0; k < len; k++)
+            es_byte_set_add(&places[k], (unsigned char)g->texts[i].at[k]);
+        es_sequences_add(&g->beginnings, places, len);
+    }
+    return 0;
+}
+
 int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err) {
     struct es_grep *g = calloc(1, sizeof *g);
     int rc = g ? take_members(g, json) : -ENOMEM;
     for (size_t i = 0; rc == 0 && i < g->count; i++)
         rc = prepare_text(g, (struct esdb_text *)&g->texts[i], err);
+    if (rc == 0)
+        rc = prepare_beginnings(g);
     if (rc == 0) {
         *out = g;
         return 0;
@@ -186,6 +207,8 @@ void es_grep_close(struct es_grep *g) {
 /* ---- searching ---- */
 
 static bool has_a_text(const struct es_grep *g, struct esdb_text data) {
+    if (g->beginnings.count > 0 && !es_sequences_occur(&g->beginnings, data))
+        return false;
     for (size_t i = 0; i < g->count; i++)
         if (fmt_text_find(data, g->texts[i]))
             return true;

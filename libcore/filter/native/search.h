@@ -21,7 +21,8 @@ struct es_search_pattern {
 struct es_search {
     struct es_search_pattern *patterns;
     bool is_parsed;
-    struct es_search *next; /* a link and its reader may have one each */
+    const struct es_requirements *for_ascii, *for_utf8; /* by the kind of subject (requirements.h); NULL: none */
+    struct es_search *next;                             /* a link and its reader may have one each */
 };
 
 /* Finds the searches that a condition requires; *first is NULL if it has none. *rest is the condition with `true` in their
