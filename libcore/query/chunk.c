@@ -6,6 +6,7 @@
 
 #include "format/bytes.h"
 #include "format/system_streams.h"
+#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/os/calls.h"
 
@@ -35,6 +36,7 @@ void es_chunk_reader_release(struct es_chunk_reader *r) {
     es_block_memory_free(r->blocks);
     free(r->state);
     es_parsed_release(&r->parsed);
+    es_searcher_release(&r->searcher);
 }
 
 /* Returns the base for the bytes from .. to, as in struct fmt_walk. NULL: they cannot be read. */
@@ -90,6 +92,40 @@ size_t es_chunk_bound(struct es_chunk_reader *r, const struct es_chunk_source *s
     if (f.frame_len >= USUAL / 8)
         return from + f.frame_len;
     return find_frame(r, source, from + USUAL, source->size - from < LARGEST ? source->size : from + LARGEST);
+}
+
+/* ---- the searches of -E ---- */
+
+/* Returns the next record that has ES_VERDICT_ASK, and its event as the filter saw it. NULL: there are no more. */
+static struct record *next_undecided(struct es_buffer *kept, size_t *at, struct esdb_event *shown) {
+    struct fmt_event e;
+    struct es_kept k;
+    for (size_t begin = *at; es_chunk_next(kept, at, &e, &k); begin = *at)
+        if (k.verdict == ES_VERDICT_ASK) {
+            es_event_show(&e, k.position, shown);
+            es_parsed_show(k.parsed, shown);
+            es_logged_us_note(shown, k.logged_us);
+            return (struct record *)(kept->at + begin);
+        }
+    return NULL;
+}
+
+/* Where the rest of the condition needs jq anyway, the cursor's helper does both. */
+static void search_kept(struct es_searcher *s, const struct es_filter *f, struct es_buffer *kept) {
+    struct esdb_event e;
+    struct record *record;
+    uint32_t count = 0;
+    if (!f->searches || f->asks_always || s->has_given_up || kept->failed)
+        return;
+    for (size_t at = 0; next_undecided(kept, &at, &e); count++)
+        es_jq_search_put(&s->lines, &e);
+    const uint8_t *answer = count > 0 ? es_searcher_ask(s, f, count) : NULL;
+    for (size_t at = 0; answer && (record = next_undecided(kept, &at, &e)); answer++) {
+        if (*answer == ES_JQ_YES)
+            record->verdict = es_filter_judge_found(f, &e);
+        else if (*answer == ES_JQ_NO)
+            record->verdict = es_filter_decide(f, false) ? ES_VERDICT_YES : ES_VERDICT_NO;
+    }
 }
 
 /* ---- events ---- */
@@ -200,6 +236,7 @@ void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *sour
         c->last = f;
     }
     keep_last(&s);
+    search_kept(&r->searcher, &sieve->filter, &c->kept);
     c->end = w;
     c->has_frames = w.offset > c->from && es_buffer_check(&c->kept) == 0;
 }
@@ -297,6 +334,7 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
         forget(source, &mapped, LARGEST);
     }
     forget(source, &mapped, 0);
+    search_kept(&r->searcher, &sieve->filter, &kept);
     if (es_buffer_check(&kept) != 0)
         es_buffer_clear(&kept);
     x->kept = kept;

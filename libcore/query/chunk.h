@@ -11,6 +11,7 @@
 #include "libcore/files/segment.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/native/literal.h"
+#include "libcore/filter/searcher.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/query/preparer.h"
@@ -39,6 +40,7 @@ struct es_chunk_reader {
     struct es_block_memory *blocks; /* owned */
     void *state;                    /* of the preparer; owned */
     struct es_parsed parsed;
+    struct es_searcher searcher;
 };
 
 struct es_chunk {
