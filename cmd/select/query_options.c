@@ -175,6 +175,20 @@ static void check_grep_pattern(struct esdb_text pattern) {
     es_buffer_release(&condition);
 }
 
+/* These forms are valid in jq too, but there they stand for plain text. */
+static void hint_at_syntax_of_grep(const char *pattern) {
+    bool has_word_edge = false, lacks_minimum = false;
+
+    for (const char *at = pattern; at[0] && at[1]; at += *at == '\\' ? 2 : 1) {
+        has_word_edge |= at[0] == '\\' && (at[1] == '<' || at[1] == '>');
+        lacks_minimum |= at[0] == '{' && at[1] == ',' && fmt_is_digit(at[2]);
+    }
+    if (has_word_edge)
+        es_hint("unlike in grep, \\< and \\> match the signs < and >; for the edge of a word, write \\b");
+    if (lacks_minimum)
+        es_hint("unlike in grep, {,N} is plain text; for at most N repetitions, write {0,N}");
+}
+
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -185,8 +199,10 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     }
     check_options();
     cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
-    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first("grep") : NULL; g; g = cmd_next(g))
+    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first("grep") : NULL; g; g = cmd_next(g)) {
         check_grep_pattern(fmt_text(g->value));
+        hint_at_syntax_of_grep(g->value);
+    }
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_until();

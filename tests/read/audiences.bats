@@ -220,6 +220,9 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     heard_by person 'did you mean error?' esdb-read web --type eror
     heard_by person 'plain text' esdb-tail web --until-end --grep 'a|b'
     heard_by nobody esdb esdb-read web -E --grep 'x|z'
+    heard_by person 'write \b' esdb-read web -E --grep '\<took\>|5'
+    heard_by person 'write {0,N}' esdb-read web -E --grep '50{,2}'
+    heard_by nobody esdb esdb-read web -E --grep '\\<|\{,2}|[{,]'
     heard_by person '--versions 1..' esdb-read web --from 1
     heard_by nobody esdb esdb-read web --from pos:1
     heard_by person --count-by esdb-read web --distinct .data.ms
