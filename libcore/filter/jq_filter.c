@@ -95,6 +95,13 @@ int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_so
                    struct esdb_event *out, struct esdb_error *err) {
     int rc;
     while (s->rc == 0 || !es_jq_queue_is_empty(&s->queue)) {
+        if (!e && es_jq_queue_is_empty(&s->queue)) { /* an event that is decided has nothing to wait for */
+            enum es_verdict verdict;
+            rc = source(context, out, &verdict, err);
+            if (rc != 0 || verdict != ES_VERDICT_ASK)
+                return rc;
+            e = out;
+        }
         if (s->rc == 0 && s->queue.failed == 0 && es_jq_queue_has_room(&s->queue)) {
             rc = fill(s, e, source, context, err);
             e = NULL;
