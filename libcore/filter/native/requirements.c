@@ -1,13 +1,15 @@
 /* requirements.c: see requirements.h. Leaving out a requirement is always right, so that is what happens at each limit. */
 #include "libcore/filter/native/requirements.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "format/text/utf8.h"
 #include "libcore/filter/native/pattern_piece.h"
 
 #define REQUIREMENTS_MAX 4u  /* each takes a pass over a subject that meets those before it */
-#define PIECES_MAX 2048u     /* of all patterns together, which bounds the memory */
+#define DRAFTS_MAX 16u       /* sequences into which groups are multiplied, as (a|b)c into ac and bc */
+#define PIECES_MAX 1024u     /* of all patterns together, which bounds the memory */
 #define DATA_MAX (16u << 10) /* longer data goes to the sandbox, because there is no time limit here */
 
 struct es_requirements {
@@ -52,24 +54,33 @@ struct reader {
     struct es_pattern_piece piece; /* the last one */
 };
 
-/* One alternative. Its latest characters form a sequence that may still grow. */
-struct branch {
-    struct es_requirements required;
+struct draft {
     struct es_byte_set places[ES_SEQUENCE_LEN_MAX];
     unsigned len;
 };
 
+/* One alternative. Its latest pieces form a requirement that may still grow. */
+struct branch {
+    struct es_requirements required;
+    struct draft drafts[DRAFTS_MAX];
+    unsigned count; /* at least 1; only a single draft can be empty */
+    unsigned len_max;
+};
+
 static void end_sequence(struct reader *r, struct branch *b) {
-    if (b->len == 0)
+    if (b->len_max == 0)
         return;
-    const size_t size = b->len * sizeof *b->places;
+    const size_t size = b->count * sizeof *b->drafts;
     struct es_sequences *s = es_pool_alloc(r->memory, sizeof *s + size);
     if (s) {
-        es_sequences_add(s, memcpy(s + 1, b->places, size), b->len);
+        const struct draft *kept = memcpy(s + 1, b->drafts, size);
+        for (unsigned i = 0; i < b->count; i++)
+            es_sequences_add(s, kept[i].places, kept[i].len);
         require(&b->required, s);
     }
     b->required.is_partial |= !s;
-    b->len = 0;
+    b->count = 1;
+    b->len_max = b->drafts[0].len = 0;
 }
 
 static void interrupt_sequence(struct reader *r, struct branch *b) {
@@ -77,10 +88,25 @@ static void interrupt_sequence(struct reader *r, struct branch *b) {
     b->required.is_partial = true;
 }
 
-static void add_place(struct reader *r, struct branch *b, struct es_byte_set set) {
-    if (b->len == ES_SEQUENCE_LEN_MAX)
+/* Continues each draft with each of the endings. It works backwards, so that a draft is overwritten only after its last use. */
+static void extend(struct reader *r, struct branch *b, const struct es_sequence *endings, unsigned count) {
+    unsigned len_max = 0;
+    for (unsigned i = 0; i < count; i++)
+        len_max = MAX(len_max, endings[i].len);
+    if (b->len_max + len_max > ES_SEQUENCE_LEN_MAX || b->count * count > DRAFTS_MAX)
         interrupt_sequence(r, b);
-    b->places[b->len++] = set;
+    b->count *= count;
+    b->len_max += len_max;
+    for (unsigned i = b->count; i-- > 0;) {
+        const struct es_sequence *ending = &endings[i % count];
+        struct draft *d = memmove(&b->drafts[i], &b->drafts[i / count], sizeof *d);
+        memcpy(d->places + d->len, ending->places, ending->len * sizeof *d->places);
+        d->len += ending->len;
+    }
+}
+
+static void add_place(struct reader *r, struct branch *b, struct es_byte_set set) {
+    extend(r, b, &(struct es_sequence){.places = &set, .len = 1}, 1);
 }
 
 static void add_copies(struct reader *r, struct branch *b, unsigned count) {
@@ -96,13 +122,16 @@ static void add_copies(struct reader *r, struct branch *b, unsigned count) {
     }
 }
 
-/* The certain repetitions touch both neighbours: ab+c requires "ab" and "bc". */
-static void add_character(struct reader *r, struct branch *b) {
+/* The certain repetitions touch both neighbours: ab+c requires "ab" and "bc". At either end of a pattern, further repetitions
+ * cannot change whether it matches. */
+static void add_character(struct reader *r, unsigned depth, struct branch *b) {
     const struct es_pattern_piece *p = &r->piece;
     const bool has_known_bytes = p->literal.at || !p->exceeds_ascii || r->is_for_ascii;
     const unsigned count = has_known_bytes ? MIN(p->least, ES_SEQUENCE_LEN_MAX) : 0;
+    const bool is_first = b->len_max == 0 && !b->required.is_partial, is_last = r->rest.len == 0 || *r->rest.at == '|';
+    const bool is_inner = depth > 0 || (!is_first && !is_last);
     add_copies(r, b, count);
-    if (p->may_be_more || count < p->least) {
+    if ((p->may_be_more && is_inner) || count < p->least) {
         interrupt_sequence(r, b);
         add_copies(r, b, count);
     }
@@ -112,9 +141,14 @@ static bool read_alternatives(struct reader *r, unsigned depth, struct es_requir
 
 static bool add_group(struct reader *r, unsigned depth, struct branch *b) {
     struct es_requirements inner;
-    interrupt_sequence(r, b);
     if (depth == ES_PATTERN_DEPTH_MAX || !read_alternatives(r, depth + 1, &inner))
         return false;
+    const bool is_once = r->piece.least == 1 && !r->piece.may_be_more;
+    if (is_once && !inner.is_partial && inner.count == 1 && inner.at[0]->count <= DRAFTS_MAX) {
+        extend(r, b, inner.at[0]->at, inner.at[0]->count);
+        return true;
+    }
+    interrupt_sequence(r, b);
     for (unsigned i = 0; r->piece.least > 0 && i < inner.count; i++)
         require(&b->required, inner.at[i]);
     return true;
@@ -127,7 +161,7 @@ static bool read_branch(struct reader *r, unsigned depth, struct branch *b) {
             return false;
         switch (r->piece.kind) {
         case ES_PIECE_CHARACTER:
-            add_character(r, b);
+            add_character(r, depth, b);
             break;
         case ES_PIECE_ANCHOR:
             b->required.is_partial = true;
@@ -147,14 +181,16 @@ static bool read_branch(struct reader *r, unsigned depth, struct branch *b) {
 }
 
 static bool read_alternatives(struct reader *r, unsigned depth, struct es_requirements *out) {
-    for (bool is_first = true; is_first || r->piece.kind == ES_PIECE_BAR; is_first = false) {
-        struct branch b = {.len = 0};
-        if (!read_branch(r, depth, &b))
-            return false;
-        end_sequence(r, &b);
-        *out = is_first ? b.required : either(r->memory, *out, b.required);
+    struct branch *b = malloc(sizeof *b); /* too large for the stack of a recursion */
+    bool is_known = b != NULL;
+    for (bool is_first = true; is_known && (is_first || r->piece.kind == ES_PIECE_BAR); is_first = false) {
+        *b = (struct branch){.count = 1};
+        is_known = read_branch(r, depth, b);
+        end_sequence(r, b);
+        *out = is_first ? b->required : either(r->memory, *out, b->required);
     }
-    return true;
+    free(b);
+    return is_known;
 }
 
 static const struct es_requirements *read_search(struct reader *r, const struct es_search *s) {

@@ -1,7 +1,7 @@
 /* requirements.h: what the subject of a search (search.h) must contain, so that most events need not go to the sandbox.
  *
  * A requirement is a list of sequences (byte_sequences.h), of which every match contains one. `(GET|PUT) .* 50[0-9]` requires
- * "GET" or "PUT", and it requires " 50" before a digit. If a pattern is nothing but one such list, that decides it. */
+ * "GET " or "PUT ", and it requires " 50" before a digit. If a pattern is nothing but one such list, that decides it. */
 #ifndef ES_FILTER_NATIVE_REQUIREMENTS_H
 #define ES_FILTER_NATIVE_REQUIREMENTS_H
 

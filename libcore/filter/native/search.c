@@ -6,6 +6,10 @@
 #include "libcore/filter/native/input.h"
 #include "libcore/filter/syntax/lexer.h"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #define DEPTH_MAX 8u /* of the parentheses around a search; reading through a link adds one pair */
 #define DELETE 0x7f  /* the only character that jq escapes although JSON does not demand it */
 
@@ -135,6 +139,33 @@ static struct esdb_text escape_as_jq(struct esdb_text json, char *room) {
     return (struct esdb_text){room, (size_t)(out - room)};
 }
 
+/* The room is as large as the string. This is faster than fmt_json_decode(), because it may write beyond its result. */
+static struct esdb_text decode(struct esdb_text string, char *room) {
+    const char *at = string.at + 1, *end = string.at + string.len - 1;
+    char *out = room;
+#ifdef __SSE2__
+    while (end - at > 16) {
+        const __m128i bytes = _mm_loadu_si128((const __m128i *)at);
+        const unsigned escapes = (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+        _mm_storeu_si128((__m128i *)out, bytes);
+        if (escapes == 0) {
+            at += 16;
+            out += 16;
+            continue;
+        }
+        at += __builtin_ctz(escapes);
+        out += __builtin_ctz(escapes);
+        if (at[1] != '"')
+            break;
+        *out++ = '"';
+        at += 2;
+    }
+#endif
+    const size_t left = (size_t)(end - at);
+    out = memchr(at, '\\', left) ? out + fmt_json_decode_part(&at, end, out, left) : mempcpy(out, at, left);
+    return (struct esdb_text){room, (size_t)(out - room)};
+}
+
 struct esdb_text es_search_subject(const struct es_search *s, struct esdb_text data, char *room, size_t size) {
     const struct esdb_text absent = {0};
     struct esdb_text line;
@@ -145,8 +176,7 @@ struct esdb_text es_search_subject(const struct es_search *s, struct esdb_text d
     if (*data.at == '"' && data.len >= 2) {
         if (!memchr(data.at, '\\', data.len))
             return (struct esdb_text){data.at + 1, data.len - 2};
-        const size_t len = fmt_json_decode(data, room, size);
-        return len == SIZE_MAX ? absent : (struct esdb_text){room, len};
+        return size < data.len ? absent : decode(data, room);
     }
     if (has_escapes_of_jq(data))
         return data;
