@@ -167,17 +167,27 @@ static bool take_repetition(struct esdb_text *rest, struct es_pattern_piece *p) 
     return true;
 }
 
-bool es_pattern_take_piece(struct esdb_text *rest, bool ignores_case, struct es_pattern_piece *out) {
-    *out = (struct es_pattern_piece){.kind = ES_PIECE_CHARACTER, .least = 1};
-    if (skip_one_of(rest, "^$") || fmt_text_skip(rest, "\\b"))
-        out->kind = ES_PIECE_ANCHOR;
-    else if (fmt_text_skip(rest, "|"))
-        out->kind = ES_PIECE_BAR;
-    else if (fmt_text_skip(rest, "(?:") || fmt_text_skip(rest, "("))
-        out->kind = ES_PIECE_OPEN;
-    else if (fmt_text_skip(rest, ")"))
-        out->kind = ES_PIECE_CLOSE;
-    else if (!take_character(rest, ignores_case, out))
-        return false;
-    return (out->kind != ES_PIECE_CHARACTER && out->kind != ES_PIECE_CLOSE) || take_repetition(rest, out);
+/* Oniguruma refuses to repeat an anchor, as in (?:a|^)*, and only it can report that. */
+static bool end_group(struct esdb_text *rest, struct es_pattern_piece *p) {
+    const char *end = rest->at;
+    return take_repetition(rest, p) && (rest->at == end || !p->has_met_final_anchor);
+}
+
+bool es_pattern_take_piece(struct esdb_text *rest, bool ignores_case, struct es_pattern_piece *p) {
+    *p = (struct es_pattern_piece){.has_met_final_anchor = p->has_met_final_anchor, .least = 1};
+    if (skip_one_of(rest, "^$") || fmt_text_skip(rest, "\\b")) {
+        p->kind = ES_PIECE_ANCHOR;
+        p->has_met_final_anchor |= fmt_text_begins(*rest, "|") || fmt_text_begins(*rest, ")");
+    } else if (fmt_text_skip(rest, "|")) {
+        p->kind = ES_PIECE_BAR;
+    } else if (fmt_text_skip(rest, "(?:") || fmt_text_skip(rest, "(")) {
+        p->kind = ES_PIECE_OPEN;
+    } else if (fmt_text_skip(rest, ")")) {
+        p->kind = ES_PIECE_CLOSE;
+        return end_group(rest, p);
+    } else {
+        p->kind = ES_PIECE_CHARACTER;
+        return take_character(rest, ignores_case, p) && take_repetition(rest, p);
+    }
+    return true;
 }

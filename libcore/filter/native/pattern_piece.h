@@ -10,6 +10,7 @@ enum es_piece_kind { ES_PIECE_CHARACTER, ES_PIECE_ANCHOR, ES_PIECE_BAR, ES_PIECE
 
 struct es_pattern_piece {
     enum es_piece_kind kind;
+    bool has_met_final_anchor; /* so far in the pattern: one that ends an alternative */
     /* Of a character, or of the group that is closed: */
     unsigned least; /* repetitions */
     bool may_be_more;
@@ -19,8 +20,8 @@ struct es_pattern_piece {
     bool exceeds_ascii;       /* it may match others too */
 };
 
-/* Takes the next piece from a pattern in UTF-8. False: the syntax is wrong or unknown. If case is ignored, so is a character
- * outside ASCII, which may stand for several inside it. */
-bool es_pattern_take_piece(struct esdb_text *rest, bool ignores_case, struct es_pattern_piece *out);
+/* Replaces *p, which is zero at first, by the next piece of a pattern in UTF-8. False: the syntax is wrong or unknown.
+ * If case is ignored, characters outside ASCII are unknown, even in brackets, because one may stand for several ASCII letters. */
+bool es_pattern_take_piece(struct esdb_text *rest, bool ignores_case, struct es_pattern_piece *p);
 
 #endif

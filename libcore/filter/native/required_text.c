@@ -6,9 +6,9 @@
 struct esdb_text es_required_text(struct esdb_text pattern) {
     const struct esdb_text none = {pattern.at, 0};
     struct esdb_text rest = pattern, run = none, longest = none;
+    struct es_pattern_piece p = {0};
     unsigned depth = 0;
     while (rest.len > 0) {
-        struct es_pattern_piece p;
         if (!es_pattern_take_piece(&rest, false, &p) || depth > ES_PATTERN_DEPTH_MAX ||
             (depth == 0 && (p.kind == ES_PIECE_BAR || p.kind == ES_PIECE_CLOSE)))
             return none;

@@ -197,6 +197,7 @@ static const struct es_requirements *read_search(struct reader *r, const struct 
     struct es_requirements *all = es_pool_alloc(r->memory, sizeof *all), one;
     for (const struct es_search_pattern *p = s->patterns; all && p; p = p->next) {
         r->rest = p->text;
+        r->piece = (struct es_pattern_piece){0};
         r->ignores_case = p->ignores_case;
         if (!read_alternatives(r, 0, &one))
             return NULL;

@@ -300,6 +300,7 @@ static void the_required_text_is_the_longest_certain_one(void **state) {
         {"one|two", ""},          {"(?i)error", ""},
         {"error[", ""},           {"error{2,1}", ""},
         {"error)", ""},           {"error**", ""},
+        {"(?:a|^)*error", ""},
     };
 
     (void)state;
