@@ -60,10 +60,12 @@ LIBS_esdb-tar := archive
 # Peers that tests compare with: linked as they come.
 LIBS_fuzz_decompress := z
 LIBS_fuzz_json := jq
+LIBS_fuzz_search := onig
 LIBS_test_jq_prune := jq
 LIBS_test_predicate_jq := jq
 LIBS_test_predicate_output := jq
 LIBS_test_regex_jq := jq onig
+LIBS_test_search_jq := jq onig
 LIBS_replicate := raft uv
 DYNAMIC_TOOLS := esdb-raftd esdb-httpd
 # Linked dynamically, so that security updates of TLS reach a server without a rebuild.
