@@ -2,7 +2,7 @@
  *
  * The program is wrapped so that it answers each event with exactly one line: an array of its outputs, or a string that
  * says why it failed. The link's --select runs inside the wrapper, so that its failures are recorded with their events
- * and counted exactly once, like those of the program. */
+ * and counted exactly once, like those of the program. The searches of -E come first, and an event that they reject has no line. */
 #ifndef ES_LINK_PROGRAM_H
 #define ES_LINK_PROGRAM_H
 
