@@ -29,7 +29,7 @@ struct es_grep {
     struct es_pool memory;
     const struct esdb_text *texts; /* in lower case if that is ignored */
     size_t count;
-    struct es_sequences beginnings; /* of the texts, if one pass for all of them is faster; otherwise empty */
+    struct es_sequences beginnings; /* of the texts, if looking for those first is faster; otherwise empty */
     bool ignores_case;
     bool has_short_escape; /* a text has a character that JSON can escape other than by \u */
     locale_t utf8;         /* owned; only if case is ignored and a text is not ASCII */

@@ -1,8 +1,9 @@
-/* byte_sequences.c: see byte_sequences.h. The method is Teddy, from Hyperscan. Tables of 16 entries fit into one instruction, and
- * tell for 32 offsets at once which sequences may be there. Only those are compared. */
+/* byte_sequences.c: see byte_sequences.h. As in literal.c, a few places of a sequence are compared first, at many offsets at once.
+ * The whole sequence is compared only where all of those fit. */
 #include "libcore/filter/native/byte_sequences.h"
 
 #include <assert.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "format/processor.h"
@@ -10,6 +11,8 @@
 #if defined(__x86_64__)
 #include <immintrin.h>
 #endif
+
+#define CASE_BIT ('a' - 'A')
 
 /* ---- compiling ---- */
 
@@ -34,104 +37,91 @@ static unsigned rarity_of(const struct es_byte_set *places, unsigned len) {
     return rarity;
 }
 
-/* Among equals it takes the last, because a key or a prefix that every line has usually comes before the value that is sought. */
-static unsigned choose_probed(const struct es_byte_set *places, unsigned len) {
-    unsigned best = 0;
-    for (unsigned i = 1; i + ES_SEQUENCE_PROBES <= len; i++)
-        if (rarity_of(places + i, ES_SEQUENCE_PROBES) >= rarity_of(places + best, ES_SEQUENCE_PROBES))
-            best = i;
-    return best;
+/* Returns the smallest range that covers a set, whatever the case of its letters. */
+static struct es_sequence_probe probe_at(const struct es_byte_set *places, unsigned place) {
+    unsigned first = UINT8_MAX, last = 0;
+    for (unsigned byte = 0; byte <= UINT8_MAX; byte++)
+        if (es_byte_set_has(&places[place], (unsigned char)byte)) {
+            first = MIN(first, byte | CASE_BIT);
+            last = MAX(last, byte | CASE_BIT);
+        }
+    return (struct es_sequence_probe){(uint8_t)place, (uint8_t)first, (uint8_t)(last - first)};
+}
+
+/* Takes the narrowest places. Among equals it takes the last, because a key or a prefix that every line has usually comes before
+ * the value that is sought. A short sequence has some probes twice. */
+static void choose_probes(struct es_sequence *s) {
+    struct es_sequence_probe sorted[ES_SEQUENCE_LEN_MAX];
+    for (unsigned place = 0; place < s->len; place++) {
+        const struct es_sequence_probe probe = probe_at(s->places, place);
+        unsigned at = place;
+        for (; at > 0 && sorted[at - 1].width >= probe.width; at--)
+            sorted[at] = sorted[at - 1];
+        sorted[at] = probe;
+    }
+    for (unsigned i = 0; i < ES_SEQUENCE_PROBES; i++)
+        s->probes[i] = sorted[i % s->len];
 }
 
 void es_sequences_add(struct es_sequences *all, const struct es_byte_set *places, unsigned len) {
     assert(all->count < ES_SEQUENCES_MAX && len > 0 && len <= ES_SEQUENCE_LEN_MAX);
-    const unsigned probed = choose_probed(places, len), rarity = rarity_of(places, len);
-    const uint8_t bit = (uint8_t)(1u << all->count % 8);
-    for (unsigned i = 0; i < ES_SEQUENCE_PROBES; i++)
-        for (unsigned byte = 0; byte < 256; byte++)
-            if (i >= len || es_byte_set_has(&places[probed + i], (unsigned char)byte)) {
-                all->low[i][byte % 16] |= bit;
-                all->high[i][byte / 16] |= bit;
-            }
+    const unsigned rarity = rarity_of(places, len);
     all->rarity = all->count == 0 ? rarity : MIN(all->rarity, rarity);
-    all->len_min = all->count == 0 ? len : MIN(all->len_min, len);
     all->is_wide = fmt_has_avx2();
-    all->at[all->count++] = (struct es_sequence){places, len, probed};
+    all->at[all->count] = (struct es_sequence){.places = places, .len = len};
+    choose_probes(&all->at[all->count++]);
 }
 
-/* ---- searching: an offset is that of the first probed place ---- */
+/* ---- searching ---- */
 
-static inline bool is_at(const struct es_sequence *s, struct esdb_text text, size_t offset) {
-    if (offset < s->probed || offset - s->probed + s->len > text.len)
-        return false;
-    const unsigned char *begin = (const unsigned char *)text.at + (offset - s->probed);
-    for (unsigned i = s->len; i-- > 0;)
-        if (!es_byte_set_has(&s->places[i], begin[i]))
+static inline bool begins_at(const struct es_sequence *s, const char *at) {
+    for (unsigned i = 0; i < s->len; i++)
+        if (!es_byte_set_has(&s->places[i], (unsigned char)at[i]))
             return false;
     return true;
 }
 
-static inline bool is_any_at(const struct es_sequences *all, unsigned candidates, struct esdb_text text,
-                             size_t offset) {
-    for (; candidates != 0; candidates &= candidates - 1)
-        for (unsigned i = (unsigned)__builtin_ctz(candidates); i < all->count; i += 8)
-            if (is_at(&all->at[i], text, offset))
-                return true;
-    return false;
-}
-
-static bool occur_from(const struct es_sequences *all, struct esdb_text text, size_t offset) {
-    const size_t probes = MIN(all->len_min, ES_SEQUENCE_PROBES);
-    for (; offset + probes <= text.len; offset++) {
-        unsigned candidates = UINT8_MAX;
-        for (size_t i = 0; i < probes && candidates != 0; i++) {
-            const unsigned char byte = (unsigned char)text.at[offset + i];
-            candidates &= all->low[i][byte % 16] & all->high[i][byte / 16];
-        }
-        if (is_any_at(all, candidates, text, offset))
+static bool occurs_portably(const struct es_sequence *s, struct esdb_text text) {
+    for (size_t offset = 0; offset + s->len <= text.len; offset++)
+        if (begins_at(s, text.at + offset))
             return true;
-    }
     return false;
 }
 
 #if defined(__x86_64__)
-#define WIDE __attribute__((target("avx2")))
-#define STEP_SIZE (32 + ES_SEQUENCE_PROBES - 1) /* bytes that one step reads */
-
-WIDE static inline __m256i look_up(const uint8_t table[16], __m256i indexes) {
-    return _mm256_shuffle_epi8(_mm256_broadcastsi128_si256(_mm_loadu_si128((const __m128i *)table)),
-                               indexes & _mm256_set1_epi8(15));
-}
+typedef unsigned char block __attribute__((vector_size(32)));
 
 /* The last step overlaps the one before it, so that nothing beyond the text is read. */
-WIDE static bool occur_widely(const struct es_sequences *all, struct esdb_text text) {
-    const size_t last = text.len - STEP_SIZE;
-    for (size_t offset = 0;; offset = MIN(offset + 32, last)) {
-        union {
-            __m256i all;
-            uint8_t at[32];
-        } candidates = {_mm256_set1_epi8(-1)};
+__attribute__((target("avx2"))) static bool occurs_widely(const struct es_sequence *s, struct esdb_text text) {
+    const char *last = text.at + text.len - (s->len + sizeof(block) - 1);
+    for (const char *at = text.at;; at = MIN(at + sizeof(block), last)) {
+        block fits = ~(block){0}, bytes;
 #pragma GCC unroll 4
         for (size_t i = 0; i < ES_SEQUENCE_PROBES; i++) {
-            const __m256i bytes = _mm256_loadu_si256((const __m256i *)(text.at + offset + i));
-            candidates.all &= look_up(all->low[i], bytes) & look_up(all->high[i], _mm256_srli_epi16(bytes, 4));
+            memcpy(&bytes, at + s->probes[i].place, sizeof bytes);
+            fits &= (block)((bytes | CASE_BIT) - s->probes[i].first <= s->probes[i].width);
         }
-        uint32_t hits = ~(uint32_t)_mm256_movemask_epi8(_mm256_cmpeq_epi8(candidates.all, _mm256_setzero_si256()));
-        for (; hits != 0; hits &= hits - 1) {
-            const unsigned i = (unsigned)__builtin_ctz(hits);
-            if (is_any_at(all, candidates.at[i], text, offset + i))
+        for (uint32_t hits = (uint32_t)_mm256_movemask_epi8((__m256i)fits); hits != 0; hits &= hits - 1)
+            if (begins_at(s, at + __builtin_ctz(hits)))
                 return true;
-        }
-        if (offset == last)
+        if (at == last)
             return false;
     }
 }
 #endif
 
-bool es_sequences_occur(const struct es_sequences *all, struct esdb_text text) {
+static bool occurs(const struct es_sequences *all, unsigned number, struct esdb_text text) {
+    const struct es_sequence *s = &all->at[number];
 #if defined(__x86_64__)
-    if (all->is_wide && text.len >= STEP_SIZE) /* only a short sequence fits after the last step */
-        return occur_widely(all, text) || occur_from(all, text, text.len - (ES_SEQUENCE_PROBES - 1));
+    if (all->is_wide && text.len >= s->len + sizeof(block) - 1)
+        return occurs_widely(s, text);
 #endif
-    return occur_from(all, text, 0);
+    return occurs_portably(s, text);
+}
+
+bool es_sequences_occur(const struct es_sequences *all, struct esdb_text text) {
+    for (unsigned i = 0; i < all->count; i++)
+        if (occurs(all, i, text))
+            return true;
+    return false;
 }

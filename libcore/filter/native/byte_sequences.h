@@ -1,4 +1,4 @@
-/* byte_sequences.h: finds any of several sequences in one pass over a text. A sequence has a fixed length, and a set of bytes for
+/* byte_sequences.h: finds any of several sequences in a text. A sequence has a fixed length, and a set of bytes for
  * each place, so it can stand for a word in either case, or for 50[0-9]. The time is linear in the length of the text. */
 #ifndef ES_FILTER_NATIVE_BYTE_SEQUENCES_H
 #define ES_FILTER_NATIVE_BYTE_SEQUENCES_H
@@ -24,21 +24,23 @@ static inline bool es_byte_set_has(const struct es_byte_set *s, unsigned char by
 /* Adds the other case of each ASCII letter. */
 void es_byte_set_ignore_case(struct es_byte_set *s);
 
+/* A quick test of one place: with the bit for lower case set, its byte is from `first` to `first + width`. */
+struct es_sequence_probe {
+    uint8_t place, first, width;
+};
+
 struct es_sequence {
     const struct es_byte_set *places; /* borrowed */
     unsigned len;
-    unsigned probed; /* the first of the consecutive places that are compared before the others */
+    struct es_sequence_probe probes[ES_SEQUENCE_PROBES];
 };
 
 /* All zero: empty. */
 struct es_sequences {
     struct es_sequence at[ES_SEQUENCES_MAX];
     unsigned count;
-    unsigned len_min;
     unsigned rarity; /* of the most common one: a guess, in bits, that ignores the text */
     bool is_wide;    /* the processor compares 32 bytes at a time */
-    /* Bit i % 8 is set if a probed place of sequence i allows a byte with this lower or upper half. */
-    uint8_t low[ES_SEQUENCE_PROBES][16], high[ES_SEQUENCE_PROBES][16];
 };
 
 /* Adds a sequence of 1 to ES_SEQUENCE_LEN_MAX places. There must be room. */
