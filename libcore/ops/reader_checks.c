@@ -16,7 +16,6 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/lost_versions.h"
-#include "libcore/query/removals.h"
 #include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
@@ -252,17 +251,11 @@ void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
 }
 
 bool es_has_removed_until(esdb *db, uint64_t epoch_us) {
-    struct es_stream_filter streams;
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
     struct esdb_query all;
 
     esdb_query_init(&all);
     all.flags |= ESDB_ALL;
     all.until_us = epoch_us;
-    if (es_stream_filter_init(&streams, &all, NULL) != 0)
-        return true;
-
-    bool has_removed = es_removals_check(db, &streams, &all, 0, UINT64_MAX, NULL) != 0;
-
-    es_stream_filter_release(&streams);
-    return has_removed;
+    return es_range_check(db, &all, &check, NULL) != 0;
 }

@@ -56,7 +56,7 @@ struct es_followed_link es_followed_link_of(const char *name, const esdb_link *l
 /* Looks at most once a second. ESDB_EINCOMPLETE: the link was deleted, and maybe created again. */
 int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_error *err);
 
-/* Returns whether retention has removed events that were appended by then. True if in doubt. */
+/* Returns whether retention or a truncation has removed events that were appended by then. True if in doubt. */
 bool es_has_removed_until(esdb *db, uint64_t epoch_us);
 
 #endif
