@@ -133,6 +133,16 @@ backups_hold() {
     assert_restorable
 }
 
+@test "the empty store of a rebuilt machine does not empty the mirror" {
+    ordinary_day
+    rm -rf machine
+    mkdir -p machine/first
+    esdb-init >/dev/null
+    esdb-stream set --max-count 1 --archive=machine/first 'visit*'
+    run ! night
+    assert_restorable
+}
+
 @test "the mirror leaves out unfinished files and lost+found" {
     mkdir machine/first/lost+found
     touch machine/first/.unfinished
