@@ -8,7 +8,6 @@
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
 #include "libcore/filter/grep.h"
-#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/syntax/named_field.h"
@@ -157,22 +156,12 @@ struct es_log_time *cmd_log_time(void) {
     return log_time;
 }
 
-/* jq compiles a regular expression only when it meets an event, and by then a subscription would have saved it. If jq cannot run
- * here, the read reports that. */
-static void check_grep_pattern(struct esdb_text pattern) {
-    struct es_buffer condition = {0}, line = {0};
-    struct es_jq_results results;
-    struct es_jq *jq = NULL;
+/* An invalid regular expression fails only when it meets an event, and by then a subscription would have saved it. */
+static void check_grep_pattern(const char *pattern) {
+    struct esdb_error err = {0};
 
-    es_grep_put_condition(&condition, &pattern, 1, chosen.ignores_case, false);
-    es_jq_search_put(&line, &(struct esdb_event){0});
-    if (!line.failed && es_jq_search_open(cmd_buffer_text(&condition), 0, &jq, NULL) == 0 &&
-        es_jq_send(jq, &line, 1, NULL) == 0 && es_jq_receive(jq, &results, NULL) == 0 && results.failed > 0)
-        cmd_usage_error("--grep '%.*s': %.*s; for plain text, leave out -E", (int)pattern.len, pattern.at,
-                        (int)results.failure.len, results.failure.at);
-    es_jq_close(jq);
-    es_buffer_release(&line);
-    es_buffer_release(&condition);
+    if (es_grep_check_pattern(fmt_text(pattern), chosen.ignores_case, &err) < 0)
+        cmd_usage_error("--grep '%s': %s; for plain text, leave out -E", pattern, err.text);
 }
 
 /* These forms are valid in jq too, but there they stand for plain text. */
@@ -200,7 +189,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     check_options();
     cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
     for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first("grep") : NULL; g; g = cmd_next(g)) {
-        check_grep_pattern(fmt_text(g->value));
+        check_grep_pattern(g->value);
         hint_at_syntax_of_grep(g->value);
     }
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)

@@ -11,6 +11,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/byte_sequences.h"
 #include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/search.h"
@@ -131,6 +132,22 @@ void es_grep_put_condition(struct es_buffer *b, struct esdb_text *texts, size_t 
     }
     es_buffer_add_string(b, ")");
     es_buffer_release(&quoted);
+}
+
+int es_grep_check_pattern(struct esdb_text pattern, bool ignores_case, struct esdb_error *err) {
+    struct es_buffer condition = {0}, line = {0};
+    struct es_jq_results results;
+    struct es_jq *jq = NULL;
+    int rc = 0;
+    es_grep_put_condition(&condition, &pattern, 1, ignores_case, false);
+    es_jq_search_put(&line, &(struct esdb_event){0});
+    if (!condition.failed && !line.failed && es_jq_search_open(es_buffer_text(&condition), 0, &jq, NULL) == 0 &&
+        es_jq_send(jq, &line, 1, NULL) == 0 && es_jq_receive(jq, &results, NULL) == 0 && results.failed > 0)
+        rc = es_fail(err, ESDB_EUSAGE, "%.*s", (int)results.failure.len, results.failure.at);
+    es_jq_close(jq);
+    es_buffer_release(&line);
+    es_buffer_release(&condition);
+    return rc;
 }
 
 /* 0, -ENOMEM or ESDB_EINVALID. */

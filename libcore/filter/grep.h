@@ -23,6 +23,9 @@ void es_grep_put(struct es_buffer *b, struct esdb_text *texts, size_t count, boo
 void es_grep_put_condition(struct es_buffer *b, struct esdb_text *texts, size_t count, bool ignores_case,
                            bool is_parsed);
 
+/* Tries a pattern of -E in the sandbox. ESDB_EUSAGE: it is invalid. If the helper cannot run, that is left for the read to report. */
+int es_grep_check_pattern(struct esdb_text pattern, bool ignores_case, struct esdb_error *err);
+
 /* Compiles a value of "$grep", which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_grep_open(struct esdb_text json, struct es_grep **out, struct esdb_error *err);
 void es_grep_close(struct es_grep *g); /* NULL is allowed */
