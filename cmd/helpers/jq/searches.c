@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include "cmd/helpers/jq/reason.h"
-#include "format/text/base64.h"
-#include "format/text/utf8.h"
 
 struct compiled_pattern {
     OnigRegex regex;
@@ -38,8 +36,6 @@ void searches_init(struct searches *s, struct esdb_text condition) {
 
 /* Oniguruma needs valid UTF-8. libjq replaces what is not, so that a pattern meets the same characters as in jq. */
 static struct esdb_text make_valid(struct bytes *room, struct esdb_text text) {
-    if (fmt_utf8_valid(text.at, text.len, NULL))
-        return text;
     jv valid = jv_string_sized(text.at, (int)text.len);
     const size_t len = (size_t)jv_string_length_bytes(jv_copy(valid));
     const char *copy = memcpy(reserve(room, len), jv_string_value(valid), len);
@@ -49,15 +45,12 @@ static struct esdb_text make_valid(struct bytes *room, struct esdb_text text) {
 }
 
 static struct esdb_text subject_of(struct searches *s, const struct es_search *search, struct esdb_text data) {
-    const size_t size = ES_SUBJECT_ROOM(data.len);
-    char *room = reserve(&s->subject, size);
-    struct esdb_text subject = {room, 0};
+    const bool is_binary = data.len > 0 && *data.at == ES_JQ_BINARY;
+    const struct esdb_text encoded = {data.at + is_binary, data.len - is_binary};
+    char *room = reserve(&s->subject, ES_SUBJECT_ROOM(data.len));
+    struct esdb_text subject;
 
-    if (data.len == 0 || *data.at != ES_JQ_BINARY)
-        subject = es_search_subject(search, data, room, size);
-    else if (fmt_base64_decode(data.at + 1, data.len - 1, room, &subject.len, NULL) != 0)
-        _exit(ES_JQ_EXIT_PROTOCOL);
-    return make_valid(&s->subject, subject);
+    return es_search_decode(search, encoded, is_binary, room, &subject) ? subject : make_valid(&s->subject, subject);
 }
 
 static enum es_regex_result run_pattern(struct compiled_pattern *c, struct esdb_text subject) {

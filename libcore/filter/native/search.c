@@ -1,8 +1,10 @@
 /* search.c: see search.h. */
 #include "libcore/filter/native/search.h"
 
+#include "format/text/base64.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "format/text/utf8.h"
 #include "libcore/filter/native/input.h"
 #include "libcore/filter/syntax/lexer.h"
 
@@ -181,4 +183,14 @@ struct esdb_text es_search_subject(const struct es_search *s, struct esdb_text d
     if (has_escapes_of_jq(data))
         return data;
     return size < ES_SUBJECT_ROOM(data.len) ? absent : escape_as_jq(data, room);
+}
+
+bool es_search_decode(const struct es_search *s, struct esdb_text data, bool is_base64, char *room,
+                      struct esdb_text *subject) {
+    *subject = (struct esdb_text){room, 0};
+    if (is_base64)
+        fmt_base64_decode(data.at, data.len, room, &subject->len, NULL);
+    else
+        *subject = es_search_subject(s, data, room, ES_SUBJECT_ROOM(data.len));
+    return fmt_utf8_valid(subject->at, subject->len, NULL);
 }

@@ -36,4 +36,8 @@ int es_search_split(struct esdb_text condition, struct es_pool *memory, struct e
 #define ES_SUBJECT_ROOM(data_len) (6 * (data_len) + 1)
 struct esdb_text es_search_subject(const struct es_search *s, struct esdb_text data, char *room, size_t size);
 
+/* The same with ES_SUBJECT_ROOM, and also for binary data in valid base 64. Returns whether the subject is UTF-8. */
+bool es_search_decode(const struct es_search *s, struct esdb_text data, bool is_base64, char *room,
+                      struct esdb_text *subject);
+
 #endif

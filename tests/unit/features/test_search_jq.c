@@ -2,7 +2,7 @@
  * the requirements decide without it. SEED=N sets the seed, PAIRS=N the number of comparisons, and LD_LIBRARY_PATH the libjq. */
 #include <jq.h>
 
-#include "libcore/base/json_writer.h"
+#include "format/text/base64.h"
 #include "libcore/filter/grep.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/requirements.h"
