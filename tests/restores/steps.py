@@ -250,6 +250,8 @@ def erase(world: World, ids: list[str]) -> None:
     for place in [place for place in store.places if place not in reached] or ['']:
         result = run_scavenge(world, *place_option(place), *options)
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
+        if store.places and set(ids) <= set(store.unfinished) and run_scavenge(world).status == 0:
+            break  # it is finished, and one more repetition would be a new erasure that awaits the other places again
     if store.places:
         result = run_scavenge(world)
     if result.status == 9 and store.incarnation and not world.is_away and give_up_emptied_places(world):
