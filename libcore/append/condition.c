@@ -181,7 +181,7 @@ int es_conditions_check_history(esdb *db, const esdb_batch *b, struct esdb_error
 }
 
 struct step {
-    struct es_search search;
+    struct es_condition_search search;
     uint64_t searched; /* of the batch */
     bool is_last;      /* the search extends to the end of the log */
 };

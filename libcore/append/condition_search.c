@@ -36,7 +36,7 @@ void es_watched_release(struct es_watched *w) {
 /* A search in progress. */
 struct walk {
     struct es_watched *watched;
-    struct es_search *search;
+    struct es_condition_search *search;
     struct esdb_text *names; /* all selected streams; NULL: there are patterns. Owned */
     uint64_t *keys;          /* a selected event has one of them, if key_count > 0. Owned */
     size_t name_count, key_count;
@@ -79,7 +79,7 @@ static int conflict(const struct fmt_event *e, struct esdb_text stream, uint64_t
 }
 
 static int examine(struct walk *w, uint32_t ordinal, struct esdb_error *err) {
-    struct es_search *s = w->search;
+    struct es_condition_search *s = w->search;
     struct fmt_event e;
     if (s->left == 0)
         return es_fail(err, ESDB_EUNAVAILABLE,
@@ -179,7 +179,8 @@ static int search_older(struct walk *w, uint64_t from, uint64_t end, struct esdb
     return rc == 0 && end > from ? missing(w->search->db, end, err) : rc;
 }
 
-int es_watched_search(struct es_watched *watched, struct es_search *s, uint64_t from, struct esdb_error *err) {
+int es_watched_search(struct es_watched *watched, struct es_condition_search *s, uint64_t from,
+                      struct esdb_error *err) {
     struct walk w = {.watched = watched, .search = s};
     uint64_t end = s->end_position;
     const char *index;

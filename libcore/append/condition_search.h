@@ -18,7 +18,7 @@ struct es_watched {
 int es_watched_init(struct es_watched *w, const struct esdb_query *q, struct esdb_error *err);
 void es_watched_release(struct es_watched *w);
 
-struct es_search {
+struct es_condition_search {
     esdb *db;
     uint64_t segment, end_position; /* where the search ends */
     uint64_t left;                  /* events that may still be examined */
@@ -27,6 +27,6 @@ struct es_search {
 
 /* Searches from a position on. 0: nothing has changed. ESDB_ECONFLICT: err describes one such event. ESDB_EUNAVAILABLE:
  * s->left is used up. ESDB_ECORRUPT: that part of the log is damaged. */
-int es_watched_search(struct es_watched *w, struct es_search *s, uint64_t from, struct esdb_error *err);
+int es_watched_search(struct es_watched *w, struct es_condition_search *s, uint64_t from, struct esdb_error *err);
 
 #endif
