@@ -9,7 +9,7 @@ import shlex
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
 from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, has_undated_erasure, has_undated_miss, losses_of, of_unknown_length
 from places import repeat_later_changes, take_later_changes
-from steps import Mount, RepeatErasures, Step, run_scavenge
+from steps import Mount, RepeatErasures, Step, give_up_emptied_places, run_scavenge
 from world import Result, Saved, World
 
 
@@ -134,6 +134,8 @@ def check_restored(world: World) -> None:
             world.require(result, 'after a restore, a scavenge', 0, 9)
             if result.status == 0 and (left := secrets_in(world, place) & store.erased.keys()):
                 world.complain('after a restore, a scavenge leaves an erased event in its place', sorted(left))
+        if result.status == 9:
+            give_up_emptied_places(world)
         world.note_end(read_log(world).end)
     check_archives(world, 'a restore')
 
