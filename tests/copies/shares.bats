@@ -123,6 +123,7 @@ has_no_deleted_files() {
 }
 
 @test "on a share that squashes users, the refusal of an archive policy gives advice that works" {
+    needs_root
     chown -R 4321 shop
     mount_share --create-for-user=65534 --chown-deny
     mkdir share/cold
