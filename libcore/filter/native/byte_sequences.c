@@ -51,7 +51,7 @@ static struct es_sequence_probe probe_at(const struct es_byte_set *places, unsig
 /* Takes the narrowest places. Among equals it takes the last, because a key or a prefix that every line has usually comes before
  * the value that is sought. A short sequence has some probes twice. */
 static void choose_probes(struct es_sequence *s) {
-    struct es_sequence_probe sorted[ES_SEQUENCE_LEN_MAX];
+    struct es_sequence_probe sorted[ES_SEQUENCE_LEN_MAX] = {0};
     for (unsigned place = 0; place < s->len; place++) {
         const struct es_sequence_probe probe = probe_at(s->places, place);
         unsigned at = place;
