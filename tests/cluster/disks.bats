@@ -386,7 +386,7 @@ scavenge_beside_slow_daemon() {
     cluster_start a
     kill_node a TERM
     rm a/head
-    pause_after fsync,fdatasync 1 esdb-read -S a --all --count
+    pause_after fdatasync 1 esdb-read -S a --all --count
     start_node a
     sleep 1.5 # sleep: the reader's sync takes this long
     finish_paused
