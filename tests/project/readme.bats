@@ -197,6 +197,19 @@ END
     assert_equal "$(grep -c '^> .' <<<"$output")" 4
 }
 
+@test "the page on performance gets the median of several runs, and nothing from a run that failed" {
+    cp "$REPO/docs/reference/performance.md" page.md
+    export PAGE=$PWD/page.md
+    echo '{"date":"2026-01-02T03:04:05Z","cpu":"Some CPU","cores":4,"kernel":"6.1.0-9","file_system":"xfs"}' >figures
+    printf '{"name":"read","unit":"ev/s","measured":%d,"floor":%d,"kind":"min"}\n' 900 10 20 80 10 30 >>figures
+    "$REPO/tests/bench/page" <figures
+    assert_file_contains page.md '| 20 events/s (slower) | cat: 30 events/s | `read` |'
+
+    echo '{"name":"read","error":"4 of 5 figures","met":false}' >>figures
+    run -1 "$REPO/tests/bench/page" <figures
+    assert_output 'page: read has only 4 of 5 figures'
+}
+
 @test "the list of peers in esdb-raftd(8) is valid" {
     needs_built esdb-raftd
     local node
