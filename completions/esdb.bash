@@ -19,6 +19,7 @@ _esdb_value() {
     --durability) echo 'fsync none' ;;
     --shared) echo 'group' ;;
     --quotes) echo 'backslash loose' ;;
+    --decimal-mark) echo ', .' ;;
     --encoding) echo 'utf-8 utf-16le utf-16be windows-1252' ;;
     --on-error) echo 'stop skip' ;;
     -e | --expect) echo 'any no-stream exists' ;;

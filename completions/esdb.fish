@@ -74,6 +74,8 @@ if not set -q __esdb_completed
                 echo group
             case --quotes
                 echo backslash loose
+            case --decimal-mark
+                echo , .
             case --encoding
                 echo utf-8 utf-16le utf-16be windows-1252
             case --on-error

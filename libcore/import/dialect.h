@@ -12,6 +12,7 @@
 struct es_dialect {
     enum fmt_encoding encoding; /* unless there is a byte order mark */
     char separator;             /* of fields; '\0': it is found from the first rows */
+    char decimal_mark;          /* ',' or '.'; '\0': numbers are written as in JSON */
     uint64_t header_line;       /* 0: the first, unless it looks like a title */
     bool has_no_header;         /* the row on that line is data, and the columns are numbered */
     bool is_ragged;             /* rows need not fit the header; columns without a name of their own are numbered */

@@ -7,9 +7,11 @@
 
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "format/text/local_number.h"
 #include "format/text/table_start.h"
 #include "format/text/utf8.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 #include "libcore/import/row_fields.h"
 
 #define EXPONENT_MAX 308 /* of a double */
@@ -34,7 +36,12 @@ static bool is_scalar(struct esdb_text text) {
            v.len == text.len; /* no line break after it */
 }
 
-/* Returns whether a JSON number is beyond what programs can hold, and so rather an id like 12e3456. */
+/* Tells true, false and null from a number. */
+static bool is_word(struct esdb_text scalar) {
+    return *scalar.at >= 'a' && *scalar.at <= 'z';
+}
+
+/* Returns whether a number is beyond what programs can hold, and so rather an id like 12e3456. */
 static bool is_out_of_range(struct esdb_text number) {
     size_t i = number.len;
     int exponent = 0;
@@ -73,36 +80,95 @@ static bool has_separator(struct esdb_text text) {
     return found;
 }
 
+static int shown_key_len(const struct es_column *c) {
+    return (int)(c->len < 100 ? c->len - 1 : 100);
+}
+
+/* Returns the end of a warning about text, with the option that would make a number of it. */
+static const char *advice_on_mark(struct esdb_text text) {
+    bool fits_comma = fmt_is_local_number(text, ','), fits_point = fmt_is_local_number(text, '.');
+
+    if (fits_comma && fits_point)
+        return "; to store numbers, use --decimal-mark ',' if a half is written 0,5, or --decimal-mark '.' if it is "
+               "0.5";
+    if (fits_comma)
+        return "; to store numbers, use --decimal-mark ','";
+    return fits_point ? "; to store numbers, use --decimal-mark '.'" : "";
+}
+
+/* Returns whether text that is not stored as a number was probably meant as one. */
+static bool is_missed_number(struct esdb_text text, char mark) {
+    if (!mark)
+        return has_separator(text);
+    return !is_out_of_range(text) && (has_separator(text) || fmt_is_any_local_number(text));
+}
+
 /* Warns once about a column whose numbers are partly stored as text, which readers may not expect. */
-static void watch(struct es_rows *r, struct es_column *c, struct esdb_text text, bool is_number) {
-    int key_len = (int)(c->len < 100 ? c->len - 1 : 100);
-    bool was_mixed = c->has_number && c->has_text, is_comma = !is_number && !was_mixed && has_separator(text);
+static void watch(struct es_ingest *g, struct es_column *c, struct esdb_text text, bool is_number) {
+    struct es_rows *r = &g->rows;
+    char mark = g->dialect.decimal_mark;
 
-    if (was_mixed || text.len == 0 || r->warning[0]) /* one warning per row; the next row reports this one */
+    if ((c->has_number && c->has_text) || text.len == 0 ||
+        r->warning[0]) /* one warning per row; the next row reports this one */
         return;
-    c->has_number |= is_number || is_comma;
+    bool is_missed = !is_number && is_missed_number(text, mark);
+    int len = (int)(text.len < 40 ? text.len : 40);
+
+    c->has_number |= is_number || is_missed;
     c->has_text |= !is_number;
-    if (is_comma)
+    if (is_missed && mark)
         snprintf(r->warning, sizeof r->warning,
-                 "column %.*s has numbers with a comma or space, as in %.*s, which stay text", key_len, c->key,
-                 (int)(text.len < 40 ? text.len : 40), text.at);
+                 "column %.*s has values like %.*s, which do not fit --decimal-mark '%c' and stay text; --text %s "
+                 "makes all of it text",
+                 shown_key_len(c), c->key, len, text.at, mark, ES_SHELL_TEXT(c->name));
+    else if (is_missed)
+        snprintf(r->warning, sizeof r->warning,
+                 "column %.*s has numbers with a comma or space, as in %.*s, which stay text%s", shown_key_len(c),
+                 c->key, len, text.at, advice_on_mark(text));
     else if (c->has_number && c->has_text)
-        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text; --text %s makes all of it text",
-                 key_len, c->key, ES_SHELL_TEXT(c->name));
+        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text; --text %s makes all of it text%s",
+                 shown_key_len(c), c->key, ES_SHELL_TEXT(c->name), mark || is_scalar(text) ? "" : advice_on_mark(text));
 }
 
-static char *put_exact(char *p, const struct es_column *c, const struct row_field *f) {
-    return !c->is_text && !f->is_quoted && is_scalar(f->text) ? mempcpy(p, f->text.at, f->text.len) : put_string(p, f);
+/* Spreadsheets separate fields by semicolons where the comma is the decimal mark, and 1.250 is then a whole number. */
+static void hint_at_point(struct es_rows *r, const struct es_column *c, struct esdb_text number) {
+    if (number.len < 5 || number.at[number.len - 4] != '.' || !fmt_is_local_number(number, ','))
+        return;
+    es_hint(
+        "column %.*s has %.*s, which is stored as a fraction; if the point separates thousands, use --decimal-mark ','",
+        shown_key_len(c), c->key, (int)number.len, number.at);
+    r->may_hint_at_points = false;
 }
 
-static char *put_typed(char *p, struct es_rows *r, struct es_column *c, const struct row_field *f) {
+/* Returns whether the text is true, false, null, or a number with the dialect's decimal mark. */
+static bool is_typed(struct esdb_text text, char mark) {
+    if (!mark)
+        return is_scalar(text);
+    return fmt_is_local_number(text, mark) || (is_scalar(text) && is_word(text));
+}
+
+static char *put_scalar(char *p, struct esdb_text text, char mark) {
+    if (mark && !is_word(text))
+        return p + fmt_local_number_to_json(text, mark, p);
+    return mempcpy(p, text.at, text.len);
+}
+
+static char *put_exact(char *p, char mark, const struct es_column *c, const struct row_field *f) {
+    return !c->is_text && !f->is_quoted && is_typed(f->text, mark) ? put_scalar(p, f->text, mark) : put_string(p, f);
+}
+
+static char *put_typed(char *p, struct es_ingest *g, struct es_column *c, const struct row_field *f) {
+    struct es_rows *r = &g->rows;
     struct esdb_text bare = trimmed(f->text);
-    bool is_json = !c->is_text && !f->has_quotes && is_scalar(bare) && !is_out_of_range(bare);
+    char mark = g->dialect.decimal_mark;
+    bool is_json = !c->is_text && !f->has_quotes && is_typed(bare, mark) && !is_out_of_range(bare);
 
-    if (!c->is_text && !(is_json && *bare.at >= 'a')) /* true, false and null count as neither */
-        watch(r, c, bare, is_json);
+    if (!c->is_text && !(is_json && is_word(bare))) /* true, false and null count as neither */
+        watch(g, c, bare, is_json);
+    if (r->may_hint_at_points && is_json && !mark)
+        hint_at_point(r, c, bare);
     if (is_json)
-        return mempcpy(p, bare.at, bare.len);
+        return put_scalar(p, bare, mark);
     struct row_field text = *f;
 
     text.text = r->is_spaced ? bare : f->text;
@@ -123,7 +189,7 @@ static bool put_field(struct es_ingest *g, struct es_column *c, const struct row
     if (p[-1] != '{')
         *p++ = ',';
     p = mempcpy(p, c->key, c->len);
-    p = g->dialect.is_exact ? put_exact(p, c, f) : put_typed(p, r, c, f);
+    p = g->dialect.is_exact ? put_exact(p, g->dialect.decimal_mark, c, f) : put_typed(p, g, c, f);
     r->object.len = (size_t)(p - r->object.chars);
     return true;
 }

@@ -23,10 +23,11 @@ struct es_rows {
     struct esdb_text *names; /* of the columns, sorted; owned */
     struct esdb_text figure; /* a name that looks like a value, until that was said; at == NULL: none */
     bool may_have_columns;   /* the header has one column, though no separator was given, and that was not said */
+    bool may_hint_at_points; /* they may separate thousands, and a person was not told so yet */
     bool has_doubted_row;    /* it was said that one may be another header */
     struct es_buffer fields; /* of the last row, as struct row_field; at most COLUMNS_MAX */
     struct es_buffer object; /* of the last row */
-    char warning[320];       /* about the last row; "": none */
+    char warning[400];       /* about the last row; "": none */
 };
 
 void es_rows_release(struct es_rows *r);

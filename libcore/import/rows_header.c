@@ -10,6 +10,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 #include "libcore/import/mapping.h"
 #include "libcore/import/row_fields.h"
 
@@ -139,6 +140,7 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
             return es_ingest_bad(g, p.at, "the header is not separated by tabs; use --csv");
     }
     g->rows.separator = start.separator;
+    g->rows.may_hint_at_points = start.separator == ';' && es_is_watched();
     g->rows.rare_separator = only[0] ? '\0' : find_rare_separator(g, p);
     g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line && !g->dialect.is_exact;
     return ES_INGEST_EVENT;

@@ -42,6 +42,9 @@ const struct es_option es_append_input_options[] = {
      OPT_SEPARATOR, .flags = ES_REST | ES_ONCE | ES_SINCE_0_3,
      .rest_help = "of the fields of csv: a character, or tab; default: found from the first rows",
      .other_names = "--delimiter --delim --ifs --fs --field-separator -D"},
+    {0, "decimal-mark", "CHAR", "read a table's numbers like 1.234,50 with ',' and like 1,234.50 with '.'",
+     OPT_DECIMAL_MARK, .flags = ES_REST | ES_ONCE | ES_SINCE_1_2,
+     .other_names = "--decimal-comma --decimal-point --decimal-separator --thousands --locale"},
     {0, "header-line", "N", "the table's header is on line N; ignore what is above it; 0: it has none", OPT_HEADER_LINE,
      .flags = ES_REST | ES_ONCE | ES_NEWER,
      .other_names = "--no-header --implicit-csv-header --skip-rows --skip-lines"},
@@ -197,6 +200,13 @@ static int set_separator(struct es_dialect *d, const char *value, struct esdb_er
     return 0;
 }
 
+static int set_decimal_mark(struct es_dialect *d, const char *value, struct esdb_error *err) {
+    if (strcmp(value, ",") != 0 && strcmp(value, ".") != 0)
+        return es_fail(err, ESDB_EUSAGE, "'%.40s' must be ',' or '.'", value);
+    d->decimal_mark = *value;
+    return 0;
+}
+
 static int set_header_line(struct es_dialect *d, const char *value, struct esdb_error *err) {
     uint64_t line = 0;
     int rc = es_parse_number_in(value, 0, UINT32_MAX, &line, err);
@@ -301,6 +311,8 @@ int es_append_take(struct es_append_arguments *a, int id, const char *value, str
         return set_form(a, ESDB_IMPORT_TSV);
     case OPT_SEPARATOR:
         return set_separator(&a->dialect, value, err);
+    case OPT_DECIMAL_MARK:
+        return set_decimal_mark(&a->dialect, value, err);
     case OPT_HEADER_LINE:
         return set_header_line(&a->dialect, value, err);
     case OPT_RAGGED:
@@ -386,6 +398,8 @@ int es_append_check_dialect(const struct es_append_arguments *a, struct esdb_err
         return es_fail(err, ESDB_EUSAGE, "--header-line, --ragged and --exact require --csv or --tsv");
     if ((d->has_backslashes || d->has_loose_quotes) && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
         return es_fail(err, ESDB_EUSAGE, "--quotes requires --csv or --tsv");
+    if (d->decimal_mark && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
+        return es_fail(err, ESDB_EUSAGE, "--decimal-mark requires --csv or --tsv");
     if (d->encoding != FMT_UTF8 && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
         return es_fail(err, ESDB_EUSAGE, "--encoding applies only to JSON input, --lines, --csv and --tsv");
     return 0;

@@ -21,6 +21,7 @@ enum {
     OPT_CSV,
     OPT_TSV,
     OPT_SEPARATOR,
+    OPT_DECIMAL_MARK,
     OPT_HEADER_LINE,
     OPT_RAGGED,
     OPT_QUOTES,

@@ -10,7 +10,7 @@
         {es_append_input_options, "on-error"}, {es_append_frame_options, "timeout"},                            \
         {es_append_input_options, "type metadata tag caused-by ignore-unknown lines raw content-type csv tsv"}, \
         HTTP_ALL(es_append_event_options),                                                                      \
-        HTTP_SOME(es_append_input_options, "json map separator header-line ragged quotes exact encoding")
+        HTTP_SOME(es_append_input_options, "json map separator header-line ragged quotes exact encoding decimal-mark")
 
 struct http_append_options {
     struct es_append_arguments request; /* its `import` is `atomic` unless the body is streamed */

@@ -84,7 +84,7 @@ esdb-append: 1 event written, up to line 1, and older ones cannot follow: start 
 @test "--csv: a line for Excel, spaces behind separators, numbers with a comma" {
     printf 'sep=;\r\nid; note\r\n1; a b\r\n2; 12,50\r\n3; 1,2\r\n' >in
     run_split esdb-append -q --csv -t Row s <in
-    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma or space, as in 12,50, which stay text [input-format]'
+    assert_message 0 'esdb-append: warning: line 4: column "note" has numbers with a comma or space, as in 12,50, which stay text; '"to store numbers, use --decimal-mark ',' [input-format]"
     run esdb-read s --fields data
     assert_output '{"data":{"id":1,"note":"a b"}}
 {"data":{"id":2,"note":"12,50"}}
@@ -242,8 +242,10 @@ q "r"'
 
 @test "--csv warns of numbers with spaces between thousands" {
     for number in '1 200' $'1\xc2\xa0200' $'1\xe2\x80\xaf200.50'; do
+        advice="--decimal-mark ',' if a half is written 0,5, or --decimal-mark '.' if it is 0.5"
+        [[ $number != *.50 ]] || advice="--decimal-mark '.'"
         run_split esdb-append -q --csv -t Row s <<<"n"$'\n'"$number"
-        assert_message 0 "esdb-append: warning: line 2: column \"n\" has numbers with a comma or space, as in $number, which stay text [input-format]"
+        assert_message 0 "esdb-append: warning: line 2: column \"n\" has numbers with a comma or space, as in $number, which stay text; to store numbers, use $advice [input-format]"
     done
 }
 

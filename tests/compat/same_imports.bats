@@ -26,13 +26,16 @@ reworded() {
     LC_ALL=C sed -E 's/(put it inside "data", or ).*--content-type application\/json/\1store each object as data with --json -t TYPE/'
 }
 
+# Removes the advice to use an option that 1.0.0 lacks.
+without_new_advice() { LC_ALL=C sed -E 's/; to store numbers, use --decimal-mark [^[]*\[/ [/'; }
+
 # agrees ARGUMENT…: both versions do the same, whether they stop at the first invalid record or skip them all.
 agrees() {
     local action
     for action in stop skip; do
         outcome "$OLD/esdb-append" --on-error "$action" "$@" >old
         outcome esdb-append --on-error "$action" "$@" >new
-        reworded <old | diff -a - new
+        reworded <old | diff -a - <(without_new_advice <new)
     done
     [ "$(grep -ac '^{' new)" -ge 20 ]
     grep -aq '^esdb-append: .*line [0-9]' new

@@ -40,6 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     struct esdb_text text = {(const char *)data + 1, size - 1};
     struct es_dialect dialect = {.encoding = (enum fmt_encoding)(*data & 3),
+                                 .decimal_mark = ",."[size % 3], /* or none */
                                  .is_exact = *data & 4,
                                  .is_ragged = *data & 16,
                                  .has_backslashes = *data & 64,

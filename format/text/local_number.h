@@ -1,0 +1,21 @@
+/* local_number.h: reads numbers as a country writes them, like -1.234,50 or 1'234.50.
+ *
+ * A number has an optional sign, digits without a leading zero that may be in groups of three, and an optional fraction and
+ * exponent. One character separates all groups: the other mark, an apostrophe or a space. An IPv4 address is no number. */
+#ifndef FMT_TEXT_LOCAL_NUMBER_H
+#define FMT_TEXT_LOCAL_NUMBER_H
+
+#include <stdbool.h>
+
+#include "libcore/esdb/text.h"
+
+/* Returns whether all of the text is a number with this decimal mark, which is ',' or '.'. */
+bool fmt_is_local_number(struct esdb_text text, char mark);
+
+/* The same for either mark. */
+bool fmt_is_any_local_number(struct esdb_text text);
+
+/* Writes such a number as JSON, with all its digits. Returns the length, which is at most that of `number`. */
+size_t fmt_local_number_to_json(struct esdb_text number, char mark, char *out);
+
+#endif
