@@ -237,7 +237,8 @@ static bool import_files(struct run *r, struct es_look *look) {
 
 /* Returns whether the run can go on. */
 static bool look_at_files(struct run *r, uint64_t now_us) {
-    struct cmd_survey survey = {{.records = &r->importer.records, .now_us = now_us}, &r->logs, &r->earlier};
+    struct cmd_survey survey = {
+        .look = {.records = &r->importer.records, .now_us = now_us}, .logs = &r->logs, .earlier = &r->earlier};
     bool goes_on = true;
 
     if (r->logs.count > cmd_logs_max()) {
@@ -253,6 +254,8 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
             cmd_need_memory(es_buffer_add(&survey.look.overdue_series, &w->series, sizeof w->series) == 0);
     survey.look.is_final = cmd_has("dry-run");
     survey.look.header_lines = count_header_lines(r->importer.a);
+    if (cmd_has("finished"))
+        survey.line_ends = es_dialect_line_ends(&r->importer.a->dialect, r->importer.a->import.form);
     cmd_survey_files(&survey);
     cmd_report_patterns(&r->importer.reports, &r->logs, &r->importer.records);
     if (cmd_has("dry-run"))

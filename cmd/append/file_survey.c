@@ -20,13 +20,8 @@ void cmd_need_memory(bool has_it) {
 
 /* ---- comparing a file with records ---- */
 
-/* Consumes all that was read, and reads on. False: the text has ended, or cannot be read. */
-static bool read_on(struct cmd_log_reader *r, struct es_input *in) {
+static bool read_piece(struct cmd_log_reader *r, struct es_input *in) {
     size_t room;
-
-    in->begin = in->end;
-    if (in->eof)
-        return false;
     char *at = es_input_room(in, &room);
 
     cmd_need_memory(at != NULL);
@@ -35,6 +30,18 @@ static bool read_on(struct cmd_log_reader *r, struct es_input *in) {
     if (n >= 0)
         cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
     return n >= 0;
+}
+
+/* Consumes all that was read, and reads on. False: the text has ended, or cannot be read. */
+static bool read_on(struct cmd_log_reader *r, struct es_input *in) {
+    in->begin = in->end;
+    if (in->eof)
+        return false;
+    do {
+        if (!read_piece(r, in))
+            return false;
+    } while (in->line_ends.kind == FMT_ENDS_ARE_UNKNOWN);
+    return true;
 }
 
 /* False: the text is shorter, or cannot be read. */
@@ -97,7 +104,8 @@ static void scan_once(const struct cmd_survey *s, struct es_file *f, struct es_p
                       uint64_t at_least) {
     const struct es_file_records *records = s->look.records;
     struct cmd_log *log = (struct cmd_log *)f;
-    struct es_input in = {.may_have_mark = true, .encoding = log->encoding, .has_hash = true};
+    struct es_input in = {
+        .may_have_mark = true, .encoding = log->encoding, .has_hash = true, .line_ends = s->line_ends};
     struct cmd_log_reader reader;
 
     f->start.is_known = true;

@@ -9,6 +9,7 @@ struct cmd_survey {
     struct es_look look; /* the caller sets its records, now_us, overdue_series, is_final and header_lines */
     struct cmd_logs *logs;
     const struct cmd_logs *earlier; /* of the look before */
+    struct fmt_line_ends line_ends; /* as an import begins with them, since its records describe the converted text */
 };
 
 /* Judges the files. Release the look afterwards. */

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "format/text/line_ends.h"
 #include "format/text/to_utf8.h"
 #include "libcore/esdb.h"
 
@@ -25,5 +26,16 @@ struct es_dialect {
     const char *delivered_id, *delivered_type;
     bool may_be_delivered; /* the same for a batch or a loop, whose ids and types are not known */
 };
+
+/* Returns how to find the line ends of a complete input. With loose quotes, it is unclear which CRs are quoted. */
+static inline struct fmt_line_ends es_dialect_line_ends(const struct es_dialect *d, enum esdb_import_form form) {
+    if ((form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV) || d->has_loose_quotes)
+        return (struct fmt_line_ends){.kind = FMT_ENDS_ARE_KEPT};
+    return (struct fmt_line_ends){.kind = FMT_ENDS_ARE_UNKNOWN,
+                                  .separator = form == ESDB_IMPORT_TSV ? '\t' : d->separator,
+                                  .has_quotes = form == ESDB_IMPORT_CSV || d->is_exact,
+                                  .has_backslashes = d->has_backslashes,
+                                  .has_preamble = d->header_line > 1};
+}
 
 #endif

@@ -70,7 +70,7 @@ static enum es_array_state array_state_of(const struct es_file_import *file) {
         return ES_ARRAY_SKIPPED;
     if (file->record->flags & ES_FILE_IS_PAST_ARRAY)
         return ES_ARRAY_CLOSED;
-    return file->may_be_array && file->record->text.bytes == 0 ? ES_ARRAY_POSSIBLE : ES_ARRAY_NONE;
+    return file->is_finished && file->record->text.bytes == 0 ? ES_ARRAY_POSSIBLE : ES_ARRAY_NONE;
 }
 
 /* Call it after es_framer_end_frame(), which counts the input up to the end of the frame. */
@@ -501,6 +501,7 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
     i->framer.ingest.array = array_state_of(file);
     i->framer.ingest.in.has_hash = true;
     i->framer.ingest.file = file->names;
+    es_ingest_set_growing(&i->framer.ingest, !file->is_finished);
     if (file->record->state == ES_FILE_FROM_INPUT)
         es_input_start_sum(&i->framer.ingest.in);
     return 0;
@@ -509,7 +510,7 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
 bool es_import_jump(esdb_import *i) {
     struct es_ingest *g = &i->framer.ingest;
 
-    if (i->passed || g->in.may_have_mark || g->in.encoding != FMT_UTF8 ||
+    if (i->passed || g->in.may_have_mark || g->in.encoding != FMT_UTF8 || g->in.line_ends.kind == FMT_ENDS_ARE_CR ||
         !es_file_record_is_at(i->file.record, i->file.mark) || es_ingest_header(g) != ES_INGEST_EVENT)
         return false;
     es_input_jump(&g->in, i->file.mark);

@@ -52,7 +52,7 @@ struct es_file_import {
     struct es_input_mark *mark; /* up to which the caller has verified the file */
     const struct es_file_names *names;
     uint64_t *reported_maps; /* shared by the imports of a run, so that each unused map is reported once; at first 0 */
-    bool may_be_array;       /* of JSON; only a file that is complete can be one */
+    bool is_finished;        /* it does not grow, and so may be a JSON array, or a table with titles or CR line ends */
 };
 
 /* Like esdb_import_open(), for the text of a file from its beginning. */

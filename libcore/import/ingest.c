@@ -44,6 +44,7 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
 
     es_mapping_init(&g->mapping, o);
     g->in.may_have_mark = o->form != ESDB_IMPORT_RAW;
+    es_ingest_set_growing(g, o->resume != NULL);
     if (o->resume) /* its record does not say where in an array the input goes on */
         g->array = ES_ARRAY_NONE;
     if (o->source_event_id.len > 0)
@@ -51,9 +52,19 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
     return rc;
 }
 
+static void prepare_line_ends(struct es_ingest *g) {
+    g->in.line_ends = g->may_grow ? (struct fmt_line_ends){0} : es_dialect_line_ends(&g->dialect, g->o->form);
+}
+
+void es_ingest_set_growing(struct es_ingest *g, bool may_grow) {
+    g->may_grow = may_grow;
+    prepare_line_ends(g);
+}
+
 void es_ingest_set_dialect(struct es_ingest *g, const struct es_dialect *dialect) {
     g->dialect = *dialect;
     g->in.encoding = dialect->encoding;
+    prepare_line_ends(g);
 }
 
 void es_ingest_release(struct es_ingest *g) {

@@ -55,6 +55,7 @@ struct es_ingest {
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_mapping mapping;
     struct es_rows rows;
+    bool may_grow;           /* a later run may continue this input */
     struct es_buffer own;    /* that object without white space, if it had any */
     struct esdb_text mapped; /* the last object or row that was converted */
     uint64_t number;         /* number of events so far */
@@ -75,8 +76,9 @@ struct es_ingest {
 int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, struct esdb_error *err);
 void es_ingest_release(struct es_ingest *g);
 
-/* Call it before the first input. */
+/* Call these before the first input. */
 void es_ingest_set_dialect(struct es_ingest *g, const struct es_dialect *dialect);
+void es_ingest_set_growing(struct es_ingest *g, bool may_grow);
 
 /* Reads the header of rows, which --resume must not skip. ES_INGEST_EVENT: it is known, or the form has none. After any other
  * result nothing is consumed, so es_ingest_next() gives the same. */

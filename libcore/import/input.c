@@ -177,7 +177,7 @@ static int convert(struct es_input *in) {
     return 0;
 }
 
-int es_input_add(struct es_input *in, const char *bytes, size_t len) {
+static int add_as_utf8(struct es_input *in, const char *bytes, size_t len) {
     size_t room;
 
     if (!in->at && !es_input_room(in, &room))
@@ -190,6 +190,17 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len) {
     if (len > 0 && es_buffer_add(&in->unconverted, bytes, len) != 0)
         return -ENOMEM;
     return convert(in);
+}
+
+int es_input_add(struct es_input *in, const char *bytes, size_t len) {
+    uint64_t before = in->base + in->end;
+    int rc = add_as_utf8(in, bytes, len);
+
+    if (in->line_ends.kind == FMT_ENDS_ARE_UNKNOWN && in->base + in->begin > 0)
+        in->line_ends.kind = FMT_ENDS_ARE_KEPT;
+    if (rc == 0)
+        fmt_line_ends_convert(&in->line_ends, in->at, in->end, (size_t)(in->base + in->end - before), in->eof);
+    return rc;
 }
 
 static size_t mark_at(const struct es_input *in, size_t i) {

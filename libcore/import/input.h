@@ -1,5 +1,5 @@
 /* input.h: buffers the bytes of an import, and finds the line and byte of a place in the input. Text in another encoding is
- * converted on arrival, so offsets and checksums are those of UTF-8. */
+ * converted on arrival, so offsets and checksums are those of UTF-8. So are the lines of a table that end in CR. */
 #ifndef ES_IMPORT_INPUT_H
 #define ES_IMPORT_INPUT_H
 
@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "format/checksum.h"
+#include "format/text/line_ends.h"
 #include "format/text/to_utf8.h"
 #include "libcore/base/buffer.h"
 #include "libcore/import/line_hash.h"
@@ -28,6 +29,7 @@ struct es_input {
     bool may_have_mark;       /* it is text, and a byte order mark can still set the encoding */
     enum fmt_encoding encoding;
     struct es_buffer unconverted;
+    struct fmt_line_ends line_ends; /* they are kept if anything is consumed while they are unknown */
 };
 
 /* A place in the input; both count from 1. */
@@ -42,7 +44,7 @@ struct es_input_mark {
 };
 struct es_input_mark es_input_mark(const struct es_input *in);
 
-/* Discards the bytes that were received. The next ones are those after the mark. Only for UTF-8. */
+/* Discards the bytes that were received. The next ones are those after the mark. Only if nothing is converted. */
 void es_input_jump(struct es_input *in, const struct es_input_mark *to);
 
 void es_input_release(struct es_input *in);

@@ -304,6 +304,18 @@ static bool runs_into_header(struct es_ingest *g, struct place p) {
     return fmt_text_equal((struct esdb_text){last.text.at + last.text.len - name.len, name.len}, name);
 }
 
+/* Line ends are converted before the separator is known, so a quote within a field may have been taken to open one. */
+static bool has_unconverted_line_end(const struct es_ingest *g) {
+    const struct row_field *fields = (const void *)g->rows.fields.at;
+
+    if (g->in.line_ends.kind != FMT_ENDS_ARE_CR)
+        return false;
+    for (size_t i = 0; i < g->rows.fields.len / sizeof *fields; i++)
+        if (!fields[i].is_quoted && memchr(fields[i].text.at, '\r', fields[i].text.len))
+            return true;
+    return false;
+}
+
 static void advise_skipping(struct es_ingest *g) {
     if (!g->o->skip_bad && !g->o->atomic)
         advise(g, "--on-error skip leaves such rows out");
@@ -367,6 +379,10 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     size_t len = (size_t)(o->end - p.at), size = 2;
     const struct row_field *fields = (const void *)r->fields.at;
 
+    if (has_unconverted_line_end(g)) {
+        g->bad.final = true; /* to skip it would lose the rows below it */
+        return es_ingest_bad(g, p.at, "a quote makes it unclear which CR ends this row; name the --separator");
+    }
     if (o->fields > r->count && !g->dialect.is_exact && runs_into_header(g, p))
         return es_ingest_bad(g, p.at,
                              "this row runs into a header, as if files were joined without a line feed between them: "

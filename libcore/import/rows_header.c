@@ -328,13 +328,16 @@ static enum es_ingest_result take_header(struct es_ingest *g, struct place *p) {
 enum es_ingest_result es_ingest_header(struct es_ingest *g) {
     if (g->rows.separator || (g->o->form != ESDB_IMPORT_CSV && g->o->form != ESDB_IMPORT_TSV))
         return ES_INGEST_EVENT;
+    if (fmt_line_ends_are_pending(&g->in.line_ends))
+        return ES_INGEST_MORE;
     struct place p = unread(&g->in);
     size_t len = (size_t)(p.end - p.at);
-    bool is_due = p.eof || len > EVENT_TEXT_MAX || memchr(p.at + g->scanned, '\n', len - g->scanned);
+    bool was_converted = g->in.line_ends.cr_lines > 0; /* perhaps in the part that was scanned */
+    bool is_due = p.eof || was_converted || len > EVENT_TEXT_MAX || memchr(p.at + g->scanned, '\n', len - g->scanned);
     enum es_ingest_result answer = is_due ? take_header(g, &p) : ES_INGEST_MORE;
 
     /* The input of a file that may still grow does not end, so such a header would wait for ever. */
-    if (answer == ES_INGEST_MORE && g->file && len > 1 && memchr(p.end - len, '\r', len - 1) &&
+    if (answer == ES_INGEST_MORE && g->file && g->may_grow && len > 1 && memchr(p.end - len, '\r', len - 1) &&
         !memchr(p.end - len, '\n', len))
         answer = es_ingest_bad(g, p.end - len, ENDS_WITH_CR);
 
