@@ -4,8 +4,10 @@
 #include <assert.h>
 
 #include "format/text/compare.h"
+#include "format/text/local_number.h"
 
 #define ROWS_MAX 20u
+#define TITLES_MAX 10u /* a slow table of one column has to wait for as many rows */
 #define SEPARATORS_MAX 4u
 
 /* A row, as it is with one of the separators. */
@@ -13,6 +15,7 @@ struct shape {
     size_t fields;
     size_t width; /* without the empty fields at its end */
     bool has_figure;
+    bool has_number; /* in the style of any country */
     bool is_spaced;  /* each separator is followed by a space, like a comma in a sentence */
     bool is_decimal; /* each is between digits */
 };
@@ -48,20 +51,25 @@ bool fmt_is_figure(struct esdb_text field) {
 
 /* ---- the sample ---- */
 
-static bool is_blank(struct esdb_text field) {
-    for (size_t i = 0; i < field.len; i++)
-        if (!strchr(" \t\r\"", field.at[i]))
-            return false;
-    return true;
+static struct esdb_text without_padding(struct esdb_text field) {
+    static const char padding[] = " \t\r\"";
+
+    while (field.len > 0 && strchr(padding, *field.at))
+        field = (struct esdb_text){field.at + 1, field.len - 1};
+    while (field.len > 0 && strchr(padding, field.at[field.len - 1]))
+        field.len--;
+    return field;
 }
 
 static void add_field(struct shape *s, const char *at, const char *end) {
     struct esdb_text field = {at, (size_t)(end - at)};
+    struct esdb_text bare = without_padding(field);
 
     s->fields++;
-    if (!is_blank(field))
+    if (bare.len > 0)
         s->width = s->fields;
     s->has_figure |= fmt_is_figure(field);
+    s->has_number |= fmt_is_any_local_number(bare);
 }
 
 /* Returns the quote that closes the one at `open`, or `open` if that is an ordinary character. NULL: not known yet. */
@@ -209,6 +217,63 @@ static bool is_wide_title(const struct sample *s, size_t k) {
            (s->rows[0].is_above_gap && !s->rows[1].is_above_gap);
 }
 
+/* ---- a clear title ---- */
+
+/* Returns whether another separator than `k` makes a table of the first row and row `i`. */
+static bool is_split_like_first(const struct sample *s, size_t i, size_t k) {
+    for (size_t other = 0; other < s->separator_count; other++) {
+        size_t fields = s->rows[0].with[other].fields;
+
+        if (other != k && fields > 1 && s->rows[i].with[other].fields == fields)
+            return true;
+    }
+    return false;
+}
+
+/* Returns how many rows are titles, as far as the rows at hand show. More rows never change a result of 0. */
+static size_t count_titles(const struct sample *s, size_t k) {
+    size_t titles = 0;
+
+    for (; titles < s->count; titles++) {
+        const struct shape *row = &s->rows[titles].with[k];
+
+        if (titles > 0 && is_split_like_first(s, titles, k))
+            return 0;
+        if (row->width > 1)
+            break;
+        if (titles == TITLES_MAX || (titles > 0 && row->has_number)) /* rather a table of one column */
+            return 0;
+    }
+    if (titles < s->count && s->rows[titles].with[k].has_figure)
+        return 0;
+    if (titles + 1 >= s->count)
+        return titles;
+    const struct shape *header = &s->rows[titles].with[k], *below = &s->rows[titles + 1].with[k];
+
+    return below->fields == header->fields && (below->has_figure || below->has_number) ? titles : 0;
+}
+
+static bool may_have_titles(const struct sample *s) {
+    for (size_t k = 0; k < s->separator_count; k++)
+        if (count_titles(s, k) > 0)
+            return true;
+    return false;
+}
+
+/* Returns the separator of the table that begins at the row `header`; '\0': it is unclear, or the rows above are no titles. */
+static char separator_below_titles(const struct sample *s, size_t header) {
+    struct sample table = *s;
+    char rival;
+
+    table.count -= header;
+    memcpy(table.rows, s->rows + header, table.count * sizeof *table.rows);
+    size_t k = choose_separator(&table, &rival);
+
+    return !rival && count_titles(s, k) == header ? s->separators[k] : '\0';
+}
+
+/* ---- all of it ---- */
+
 bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separators, bool quotes_span_lines,
                        struct fmt_table_start *out) {
     struct sample s = {.end = text.at + text.len,
@@ -234,5 +299,8 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
     out->has_columns = s.rows[0].with[k].fields > 1;
     out->is_regular = s.count > 1 && agreeing(&s, 0, k) == s.count;
     out->header = header > 0 ? s.rows[header].at : NULL;
+    out->is_title_pending = !is_complete && may_have_titles(&s);
+    if (is_complete && header > 0)
+        out->separator_below_title = separator_below_titles(&s, header);
     return is_complete || (header + 1 < s.count && !out->rival);
 }

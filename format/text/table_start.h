@@ -1,4 +1,7 @@
-/* table_start.h: finds out from the first rows of a table what separates its fields, and whether it begins with its header. */
+/* table_start.h: finds out from the first rows of a table what separates its fields, and whether it begins with its header.
+ *
+ * A title is clear if up to 10 lines of one cell are above a header without figures, the next row has as many fields and a figure,
+ * and the first 20 rows suggest no other header. */
 #ifndef FMT_TEXT_TABLE_START_H
 #define FMT_TEXT_TABLE_START_H
 
@@ -9,12 +12,14 @@
 #define FMT_SEPARATORS ",;\t|"
 
 struct fmt_table_start {
-    char separator;     /* the first of `separators`, if the header contains none of them */
-    char rival;         /* fits the rows as well as `separator`; '\0': none does */
-    bool has_columns;   /* the first row contains the separator */
-    bool is_regular;    /* there are several rows, and all have the same number of fields */
-    bool has_bare_cr;   /* the first row contains a CR that is neither quoted nor before a line feed */
-    const char *header; /* a later row that looks like the header, below a title; NULL: none */
+    char separator;             /* the first of `separators`, if the header contains none of them */
+    char rival;                 /* fits the rows as well as `separator`; '\0': none does */
+    bool has_columns;           /* the first row contains the separator */
+    bool is_regular;            /* there are several rows, and all have the same number of fields */
+    bool has_bare_cr;           /* the first row contains a CR that is neither quoted nor before a line feed */
+    const char *header;         /* a later row that looks like the header, below a title; NULL: none */
+    char separator_below_title; /* of the table that begins at `header`; '\0': there is no clear title */
+    bool is_title_pending;      /* it takes more rows to know whether there is a clear title */
 };
 
 /* Examines as many rows as there are, up to 20. The text begins with a row that is not empty. `is_all`: nothing follows it.

@@ -20,6 +20,7 @@ struct es_rows {
     bool is_spaced;            /* separators are followed by a space that is not part of the text */
     struct es_column *columns; /* owned */
     size_t count;
+    uint64_t title_lines;    /* that were skipped without --header-line */
     struct esdb_text *names; /* of the columns, sorted; owned */
     struct esdb_text figure; /* a name that looks like a value, until that was said; at == NULL: none */
     bool may_have_columns;   /* the header has one column, though no separator was given, and that was not said */

@@ -112,8 +112,28 @@ static bool begins_like_json(struct place p) {
     return at > first && at < p.end && *at == '"';
 }
 
-/* Chooses the separator, unless one is given, and refuses what would be read wrongly. */
-static enum es_ingest_result check_start(struct es_ingest *g, struct place p, char given) {
+/* Advances to the header below a clear title. */
+static enum es_ingest_result skip_title(struct es_ingest *g, struct place *p, const struct fmt_table_start *start) {
+    g->rows.separator = start->separator_below_title;
+    g->rows.title_lines = line_of(g, start->header) - 1;
+    p->at = start->header;
+    return ES_INGEST_EVENT;
+}
+
+static void tell_of_title(const struct es_ingest *g) {
+    struct esdb_text path = g->file ? g->file->path : FMT_TEXT("");
+    char lines[48] = "line 1 was";
+
+    if (g->rows.title_lines > 1)
+        snprintf(lines, sizeof lines, "lines 1 to %" PRIu64 " were", g->rows.title_lines);
+    es_hint("%.*s%s%s skipped as a title; if the header is not on line %" PRIu64 ", use --header-line", (int)path.len,
+            path.at, g->file ? ": " : "", lines, g->rows.title_lines + 1);
+}
+
+/* Chooses the separator, unless one is given, skips a clear title, and refuses what would be read wrongly. */
+static enum es_ingest_result check_start(struct es_ingest *g, struct place *place, char given) {
+    struct place p = *place;
+    bool may_skip_title = !g->dialect.header_line && !g->dialect.is_exact && !g->may_grow;
     bool is_tsv = g->o->form == ESDB_IMPORT_TSV;
     char only[2] = {is_tsv && !given ? '\t' : given, '\0'};
     struct fmt_table_start start, as_csv;
@@ -126,6 +146,10 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
             is_tsv ? "--tsv" : "--csv", line_of(g, p.at));
     if (start.has_bare_cr)
         return es_ingest_bad(g, p.at, ENDS_WITH_CR);
+    if (may_skip_title && start.is_title_pending)
+        return ES_INGEST_MORE;
+    if (may_skip_title && start.separator_below_title)
+        return skip_title(g, place, &start);
     if (start.header && !g->dialect.header_line && !g->dialect.is_exact)
         return es_ingest_bad(g, p.at,
                              "this looks like a title, and line %" PRIu64 " like the header: if so, use --header-line "
@@ -140,7 +164,6 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place p, ch
             return es_ingest_bad(g, p.at, "the header is not separated by tabs; use --csv");
     }
     g->rows.separator = start.separator;
-    g->rows.may_hint_at_points = start.separator == ';' && es_is_watched();
     g->rows.rare_separator = only[0] ? '\0' : find_rare_separator(g, p);
     g->rows.may_have_columns = !only[0] && !start.has_columns && !g->dialect.header_line && !g->dialect.is_exact;
     return ES_INGEST_EVENT;
@@ -299,6 +322,7 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     }
     if (g->dialect.has_no_header)
         p->at = header;
+    r->may_hint_at_points = r->separator == ';' && es_is_watched();
     answer = check_columns(g, header);
     return answer == ES_INGEST_EVENT ? sort_names(r) : answer;
 }
@@ -315,7 +339,7 @@ static enum es_ingest_result take_header(struct es_ingest *g, struct place *p) {
     enum es_ingest_result answer = skip_to_header(g, p, &separator);
 
     if (answer == ES_INGEST_EVENT)
-        answer = check_start(g, *p, separator);
+        answer = check_start(g, p, separator);
     if (answer == ES_INGEST_EVENT)
         answer = take_names(g, p);
     if (answer != ES_INGEST_MORE || len <= EVENT_TEXT_MAX)
@@ -346,6 +370,8 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g) {
         g->in.begin = (size_t)(p.at - g->in.at);
     else
         forget_header(&g->rows);
+    if (g->rows.title_lines > 0)
+        tell_of_title(g);
     g->event_at = g->in.begin;
     g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */
     return answer;

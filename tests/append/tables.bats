@@ -49,8 +49,8 @@ after_advice() {
     gives "$TWO" --csv --separator ' '
 }
 
-@test "a title is refused with the line of the header, and empty lines above it are skipped" {
-    for title in 'Sales' 'Sales, 2024' 'Sales; March' 'Exported;2024-03-04' 'Shop;Rome\n' 'Sales;\n;' '# one\n# two\n'; do
+@test "an unclear title is refused with the line of the header, and empty lines above it are skipped" {
+    for title in 'Sales; March' 'Exported;2024-03-04' 'Shop;Rome\n'; do
         printf '%b\nitem;n\ntea;2\ncafé;1\n' "$title" >in
         after_advice '--header-line [0-9]+' "$TWO" --csv
     done
