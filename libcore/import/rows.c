@@ -12,6 +12,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
+#include "libcore/import/cell_form.h"
 #include "libcore/import/row_fields.h"
 
 #define EXPONENT_MAX 308 /* of a double */
@@ -350,13 +351,30 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
 
 void es_rows_doubt_figure(struct es_rows *r) {
     snprintf(r->warning, sizeof r->warning,
-             "the first row is taken as the header, though it contains %.*s; if it is data, use --header-line 0",
-             (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at);
+             "the first row is taken as the header, though it contains %.*s; if it is data, %suse --header-line 0",
+             (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at,
+             r->title_lines > 0 ? "remove the title and " : "");
     r->figure.at = NULL;
+}
+
+/* Returns a name that is a date or an amount, as is its field in the last row; at == NULL: none. */
+static struct esdb_text find_name_like_value(const struct es_rows *r, const struct outline *o) {
+    const struct row_field *fields = (const void *)r->fields.at;
+
+    for (size_t i = 0; i < r->count && i < o->fields; i++) {
+        enum es_cell_form form = es_cell_form_of(r->columns[i].name);
+
+        if (form != ES_CELL_OTHER && form == es_cell_form_of(trimmed(fields[i].text)))
+            return r->columns[i].name;
+    }
+    return fmt_text(NULL);
 }
 
 /* Warns of signs that the header is not what it was taken for. */
 static void doubt_header(struct es_rows *r, struct esdb_text row, const struct outline *o) {
+    if (r->may_be_data && !r->figure.at)
+        r->figure = find_name_like_value(r, o);
+    r->may_be_data = false;
     if (r->figure.at) {
         es_rows_doubt_figure(r);
     } else if (r->may_have_columns &&

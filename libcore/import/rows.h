@@ -25,6 +25,7 @@ struct es_rows {
     struct esdb_text figure; /* a name that looks like a value, until that was said; at == NULL: none */
     bool may_have_columns;   /* the header has one column, though no separator was given, and that was not said */
     bool may_hint_at_points; /* they may separate thousands, and a person was not told so yet */
+    bool may_be_data;        /* no option has confirmed the header, and no row was compared with it yet */
     bool has_doubted_row;    /* it was said that one may be another header */
     struct es_buffer fields; /* of the last row, as struct row_field; at most COLUMNS_MAX */
     struct es_buffer object; /* of the last row */

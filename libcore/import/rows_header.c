@@ -323,6 +323,7 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     if (g->dialect.has_no_header)
         p->at = header;
     r->may_hint_at_points = r->separator == ';' && es_is_watched();
+    r->may_be_data = !g->dialect.header_line && !g->dialect.is_exact;
     answer = check_columns(g, header);
     return answer == ES_INGEST_EVENT ? sort_names(r) : answer;
 }
