@@ -1,14 +1,18 @@
 /* Any bytes as a table, in any dialect: each event is valid JSON and, if nothing is left to a guess, the result does not depend
- * on where the pieces of the input end. */
+ * on where the pieces of the input end. Which titles are skipped never depends on that. */
 #include <assert.h>
 
 #include "libcore/import/ingest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Returns a checksum of the events; 0: the input is refused. */
-static uint64_t parse(struct esdb_text text, enum esdb_import_form form, const struct es_dialect *dialect,
-                      size_t piece) {
+struct outcome {
+    uint64_t sum; /* of the events; 0: the input is refused */
+    uint64_t title_lines;
+};
+
+static struct outcome parse(struct esdb_text text, enum esdb_import_form form, const struct es_dialect *dialect,
+                            size_t piece) {
     const struct esdb_import_options o = {.form = form, .stream_id = {"s", 1}, .event_type = {"T", 1}};
     enum es_ingest_result result = ES_INGEST_MORE;
     uint64_t sum = 1;
@@ -31,8 +35,10 @@ static uint64_t parse(struct esdb_text text, enum esdb_import_form form, const s
         }
     }
     assert(rc == 0);
+    struct outcome outcome = {result == ES_INGEST_END ? sum : 0, g.rows.title_lines};
+
     es_ingest_release(&g);
-    return result == ES_INGEST_END ? sum : 0;
+    return outcome;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -46,13 +52,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                                  .has_backslashes = *data & 64,
                                  .has_loose_quotes = *data & 128};
     enum esdb_import_form form = *data & 8 ? ESDB_IMPORT_TSV : ESDB_IMPORT_CSV;
+    struct outcome whole = parse(text, form, &dialect, size), pieces = parse(text, form, &dialect, 1);
 
-    parse(text, form, &dialect, size);
-    parse(text, form, &dialect, 1);
+    if (memchr(text.at, '\0', text.len)) /* other encodings and containers are recognized by what has arrived */
+        return 0;
+    assert(whole.title_lines == pieces.title_lines);
     dialect.separator = form == ESDB_IMPORT_TSV ? '\t' : ';';
     dialect.header_line = 1;
     dialect.has_no_header = *data & 32;
-    if (!memchr(text.at, '\0', text.len)) /* other encodings and containers are recognized by what has arrived */
-        assert(parse(text, form, &dialect, size) == parse(text, form, &dialect, 1));
+    assert(parse(text, form, &dialect, size).sum == parse(text, form, &dialect, 1).sum);
     return 0;
 }

@@ -1,0 +1,115 @@
+#!/usr/bin/env bats
+# esdb-append: tables with the numbers of several countries, with titles, and with each kind of line end.
+load ../lib/load
+load ../lib/http
+
+# import TEXT [OPTION...]: imports a table into a new stream, and sets DATA to the data of its events.
+import() {
+    STREAM=$((STREAM + 1))
+    printf '%b' "$1" >in
+    run_split esdb-append -q --csv -t T "${@:2}" "s$STREAM" <in
+    DATA=$(esdb-read "s$STREAM" --output data 2>/dev/null | paste -sd ' ') || true
+}
+
+# gives DATA TEXT [OPTION...]: the table is imported without a word.
+gives() {
+    import "${@:2}"
+    assert_message 0 ''
+    assert_equal "$DATA" "$1"
+}
+
+# refuses PATTERN TEXT [OPTION...]
+refuses() {
+    import "${@:2}"
+    assert_equal "$status:$DATA" 8:
+    assert_regex "$stderr" "$1"
+}
+
+at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
+
+@test "a table gives the same events in every style, with each line end, and however it arrives" {
+    "$BATS_TEST_DIRNAME/table_styles.py" "$SEED"
+    start_server
+    for style in german french swiss american; do
+        mark=.
+        [[ $style != german && $style != french ]] || mark=,
+        append=(esdb-append -q --strict --csv --decimal-mark "$mark" -t T "$style")
+        for file in "$style"/*; do
+            "${append[@]}" <"$file"
+            "${append[@]}" -S "$URL" <"$file"
+            "$BATS_TEST_DIRNAME/table_styles.py" "$SEED" "$file" | "${append[@]}"
+            expect 200 POST "/streams/$style?type=T&csv&decimal-mark=$mark" --data-binary "@$file"
+        done
+        "${append[@]}" --resume "$style" --finished --files "$style/*"
+        touch -d yesterday "$style"/* # the next run has to compare their text
+        "${append[@]}" --resume "$style" --finished --files "$style/*"
+        esdb-read "$style" --output data | diff - <(for _ in {1..15}; do cat expected; done)
+    done
+}
+
+@test "--decimal-mark makes numbers only of cells in its style" {
+    gives '{"a":7.80,"b":-0.5,"c":1.5E+10,"d":1200000000,"e":true,"f":"1,5"}' \
+        'a;b;c;d;e;f\n+7,80;−0,5;1,5E+10;1.200.000.000;true;1,5\n' --decimal-mark , --text f
+    gives '{"a":1.5,"b":"1,5"}' 'a;b\n1,5;"1,5"\n' --decimal-mark , --exact
+    for text in 1.23,4 1234.567 '1.234 567' 0.250 01,5 '1,' ,5 - 1e 12e3456 '7,80 €' 3.14; do
+        import "a;b\n$text;1\n" --decimal-mark ,
+        assert_equal "$DATA" "{\"a\":\"$text\",\"b\":1}"
+    done
+    assert_regex "$stderr" "line 2: column \"a\" has values like 3.14, which do not fit --decimal-mark ','"
+    printf 'a\tb\r1,5\t"x\r2\ty\r' | esdb-append -q --tsv --decimal-mark , -t T tabs
+    assert_equal "$(esdb-read tabs --output data | paste -sd ' ')" '{"a":1.5,"b":"\"x"} {"a":2,"b":"y"}'
+    run -2 esdb-append --csv --decimal-mark ';' -t T s <in
+    run -2 esdb-append --lines --decimal-mark , -t T s <in
+}
+
+@test "only a person hears of skipped titles, and of points that may separate thousands" {
+    gives '{"a":"x","n":1.250}' 'Stock\n\na;n\nx;1.250\n' --strict
+    at_terminal 'esdb-append -q --csv -t T s <in'
+    assert_output --regexp "lines 1 to 2 were skipped.*column \"n\" has 1.250.*--decimal-mark ','"
+    at_terminal 'esdb-append -q --csv -t T --header-line 3 --decimal-mark . s <in'
+    assert_output ''
+}
+
+@test "a clear title is skipped, unless the input may grow" {
+    for title in 'Sales' 'Sales, 2024' 'Sales;\n;' '# one\n# two\n'; do
+        gives '{"a":"x","n":2}' "$title\na;n\nx;2\n"
+    done
+    refuses 'use --header-line 2' 'Sales\na;n\nx;2\n' --resume r
+    refuses 'use --header-line 2' 'Sales\na;n\nx;2\n' --resume f --files in
+    refuses 'use --header-line 2' 'Sales\na;b\nx;y\n'
+    refuses 'use --header-line 4' 'Bank\nAccount;Giro\nBalance;12\na;b;n\nx;y;1\n'
+    gives '{"a":"x;y","b":"z"} {"a":"1;2","b":"w"}' 'a,b\nx;y,z\n1;2,w\n'
+}
+
+@test "CR ends lines only where that is clear" {
+    gives '{"a":"x\"\r","n":2}' 'k;v\ra;n\r"x\\"\r";2\r' --header-line 2 --quotes backslash
+    gives '{"a":1,"b":"x\ry"}' 'sep=:\ra:b\r1:"x\ry"\r'
+    gives '{"a":1,"b":2}' '1%\r2%\r3%\rdone\na,b\n1,2\n' --header-line 2
+    refuses 'line endings' 'a\rb,c\n1,2\n'
+    refuses 'line endings' 'a,b\r1,2\r' --resume r --files in
+    refuses 'line endings' 'a,b\r1,2\r' --quotes loose
+    refuses 'line 2, .*name the --separator' 'a;b\r1;x,"y\r2;z\r' --ragged
+    gives '{"a":1,"b":"x,\"y"} {"a":2,"b":"z"}' 'a;b\r1;x,"y\r2;z\r' --separator ';'
+}
+
+@test "a long finished file with CR is continued at a corrected row" {
+    { printf 'Title\rn,note\r'; seq -f '%.0f,"a_b"' 20000 | tr '\n_' '\r\r'; printf 'bad\r0,last\r'; } >long.csv
+    run -8 esdb-append -q --csv -t T --resume r --finished --files long.csv s
+    assert_output --partial 'line 20003'
+    sed -i 's/bad/0,good/' long.csv
+    esdb-append -q --strict --csv -t T --resume r --finished --files long.csv s
+    assert_equal "$(esdb-read s --jq .data.note | uniq -c | xargs)" '20000 a\rb 1 good 1 last'
+}
+
+@test "a header is doubted if it has a date or an amount above another one" {
+    for pair in '05 Mar 2024|6 Apr 2024' 'Mar 5, 2024|May 16, 2024' '2024-03-05T10:00:00Z|2024-03-06T11:00:00Z' \
+        '£7.80|-£1,041.00' '7,80 €|-41 €'; do
+        import "Bakery;${pair%|*}\nGarage;${pair#*|}\n" --separator ';'
+        assert_regex "$stderr" "though it contains ${pair%|*}; if it is data, use --header-line 0"
+    done
+    for table in 'Mar 2024;EUR 2024\n£7;EUR 12\n' 'Q1;£000\nQ2;£12\n' 'May;2024\nJune;2025\n'; do
+        import "$table" --strict
+        assert_message 0 ''
+    done
+    gives '{"a":"b","£7":"£8"}' 'a;£7\nb;£8\n' --header-line 1
+}
