@@ -29,7 +29,7 @@ static bool may_begin_scalar(char c) {
     return fmt_is_digit(c) || c == '-' || c == 't' || c == 'f' || c == 'n';
 }
 
-static bool is_scalar(struct esdb_text text) {
+static inline bool is_scalar(struct esdb_text text) {
     struct fmt_json_error err;
     struct fmt_json_value v;
 
@@ -43,7 +43,7 @@ static bool is_word(struct esdb_text scalar) {
 }
 
 /* Returns whether a number is beyond what programs can hold, and so rather an id like 12e3456. */
-static bool is_out_of_range(struct esdb_text number) {
+static inline bool is_out_of_range(struct esdb_text number) {
     size_t i = number.len;
     int exponent = 0;
 
@@ -66,7 +66,7 @@ static size_t thousands_space(struct esdb_text rest) {
 }
 
 /* Returns whether the text is a number like 12,50, 1,200 or 1 200, whose separator is ambiguous. */
-static bool has_separator(struct esdb_text text) {
+static inline bool has_separator(struct esdb_text text) {
     bool found = false;
 
     for (size_t i = 0; i < text.len; i++) {
@@ -142,13 +142,13 @@ static void hint_at_point(struct es_rows *r, const struct es_column *c, struct e
 }
 
 /* Returns whether the text is true, false, null, or a number with the dialect's decimal mark. */
-static bool is_typed(struct esdb_text text, char mark) {
+static inline bool is_typed(struct esdb_text text, char mark) {
     if (!mark)
         return is_scalar(text);
     return fmt_is_local_number(text, mark) || (is_scalar(text) && is_word(text));
 }
 
-static char *put_scalar(char *p, struct esdb_text text, char mark) {
+static inline char *put_scalar(char *p, struct esdb_text text, char mark) {
     if (mark && !is_word(text))
         return p + fmt_local_number_to_json(text, mark, p);
     return mempcpy(p, text.at, text.len);
