@@ -57,7 +57,8 @@ same() {
     same 0 2 'tsv&type=T&batch=1' <<<$'a\tb\n1\t2\nx\t3'
     same 0 0 'csv&type=T' <<<'a,b'
     same 0 1 'csv&type=T' < <(iconv -t UTF-16 <<<$'|a\n0|x')
-    same 8 0 'csv&type=T' <<<$'Title\na;b\n1;2'
+    same 8 0 'csv&type=T' <<<$'Title\na;b\nx;y'
+    same 0 1 'csv&type=T' <<<$'Title\na;b\n1;2'
     same 8 0 'csv&type=T' <<<$'a,b\n1,\xe9'
     same 8 0 'csv&type=T' <<<$'a,b\n1,"2,5"\n3'
     same 0 2 'lines&type=T' <<<$'one\r\ncaf\xe9'
