@@ -390,15 +390,9 @@ static enum es_ingest_result take_envelope(struct es_ingest *g, struct esdb_new_
 
 /* ---- the next JSON value ---- */
 
-/* An array is data only as an element. Elsewhere in a sequence it could mean one event or many, so the scanner of events
- * refuses it. */
 static int scan(struct es_ingest *g, const char *at, size_t len, size_t *consumed, struct fmt_json_error *err) {
-    if (g->o->form == ESDB_IMPORT_VALUES) {
-        size_t first = fmt_space(at, len);
-
-        if (g->array != ES_ARRAY_NONE || first == len || at[first] != '[')
-            return fmt_json_scan_first(at, len, g->in.eof, consumed, &g->envelope, err);
-    }
+    if (g->o->form == ESDB_IMPORT_VALUES)
+        return es_ingest_scan_value(g, consumed, err);
     return fmt_envelope_scan(at, len, g->in.eof, consumed, &g->envelope, err);
 }
 

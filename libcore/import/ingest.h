@@ -40,9 +40,10 @@ struct es_ingest {
     bool needs_object;         /* other metadata is an error; otherwise it is kept without the members */
 
     struct es_input in;
-    bool discarding; /* skip input up to the next newline */
-    bool is_in_hole; /* the NUL bytes that were skipped may go on */
-    size_t scanned;  /* bytes after in.begin that were found incomplete */
+    bool discarding;      /* skip input up to the next newline */
+    bool is_in_hole;      /* the NUL bytes that were skipped may go on */
+    size_t scanned;       /* bytes after in.begin that were found incomplete */
+    uint64_t valid_until; /* offset in the input up to which the current line is known to be JSON */
     enum es_array_state array;
     bool expects_cloudevents; /* the driver may set it: an object of an unknown shape is an invalid CloudEvent */
     const struct es_file_names

@@ -16,8 +16,18 @@ static bool find_array(struct es_ingest *g) {
         in->begin = first;
         return false;
     }
+    bool is_array = len > 0 && in->at[first] == '[' && !fmt_wide_encoding(in->at + first, len);
+
+    if (is_array && g->o->form == ESDB_IMPORT_VALUES) {
+        struct fmt_json_error err;
+        int status = es_ingest_check_bracket(in, in->at + first, &err);
+
+        if (status == FMT_JSON_MORE)
+            return false;
+        is_array = status == FMT_JSON_OK;
+    }
     g->array = ES_ARRAY_NONE;
-    if (len > 0 && in->at[first] == '[' && !fmt_wide_encoding(in->at + first, len)) {
+    if (is_array) {
         g->array = ES_ARRAY_OPENED;
         in->begin = first + 1;
     }
@@ -63,9 +73,8 @@ enum es_ingest_result es_ingest_before_element(struct es_ingest *g) {
     if (in->begin == in->end)
         return g->array == ES_ARRAY_CLOSED ? ES_INGEST_END : refuse(g, "invalid JSON: the array does not end");
     if (g->array == ES_ARRAY_CLOSED)
-        return refuse(g, g->o->form == ESDB_IMPORT_VALUES
-                             ? "the input goes on after its array; pipe several arrays through jq -c '.[]'"
-                             : "invalid JSON: the input goes on after its array");
+        return refuse(g, g->o->form == ESDB_IMPORT_VALUES ? ES_SEVERAL_ARRAYS
+                                                          : "invalid JSON: the input goes on after its array");
     if (g->array == ES_ARRAY_AFTER)
         return refuse(g, "invalid JSON: expected ',' or ']' after an event");
     if (in->at[in->begin] != '{' && g->o->form != ESDB_IMPORT_VALUES)

@@ -58,7 +58,18 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
 /* After invalid JSON that is to be skipped: moves the error back if a truncated event has swallowed the next one. */
 void es_ingest_limit_skipping(struct es_ingest *g);
 
+/* ---- ingest_values.c ---- */
+
+/* Like fmt_json_scan_first(), for the next value of --json, which it puts into g->envelope. */
+int es_ingest_scan_value(struct es_ingest *g, size_t *consumed, struct fmt_json_error *err);
+
+/* Examines the line of a "[". FMT_JSON_OK: it begins an array. FMT_JSON_ERROR: it is text, and *err has an offset from
+ * in->begin. FMT_JSON_MORE: that is not known yet. */
+int es_ingest_check_bracket(const struct es_input *in, const char *bracket, struct fmt_json_error *err);
+
 /* ---- ingest_array.c ---- */
+
+#define ES_SEVERAL_ARRAYS "the input goes on after its array; pipe several arrays through jq -c '.[]'"
 
 /* Consumes the brackets and commas before the next event. ES_INGEST_EVENT: one is to be scanned. */
 enum es_ingest_result es_ingest_before_element(struct es_ingest *g);

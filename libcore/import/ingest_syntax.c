@@ -47,7 +47,7 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
         return es_ingest_bad_encoding(g, in->at + begin, encoding);
     if (len > 0 && len < FMT_BOM_LEN && !in->eof && memcmp(in->at + begin, FMT_BOM, len) == 0)
         return ES_INGEST_MORE;
-    bool is_array = len > 0 && in->at[begin] == '[' && g->array == ES_ARRAY_NONE;
+    bool is_array = len > 0 && at == in->at + begin && *at == '[' && g->array == ES_ARRAY_NONE;
 
     if (is_array && g->file && es_input_place(in, begin).line == 1)
         return es_ingest_bad_syntax(
@@ -68,7 +68,6 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
  * An object that is indented further belongs to that event. Only the first byte after the indentation is examined, since
  * no more may have arrived. */
 static bool begins_event(const struct es_ingest *g, const char *line, uint64_t column) {
-    const char record_separator = '\x1e'; /* RFC 7464 */
     const char *first = line, *end = g->in.at + g->in.end;
 
     while (first < end && (*first == ' ' || *first == '\t'))
@@ -79,7 +78,7 @@ static bool begins_event(const struct es_ingest *g, const char *line, uint64_t c
         return false;
     if (*first == ',')
         return g->array != ES_ARRAY_NONE && indentation < column;
-    return *first == '{' || *first == record_separator || *first == FMT_BOM[0];
+    return *first == '{' || *first == ES_RECORD_SEPARATOR || *first == FMT_BOM[0];
 }
 
 /* Decides how much of invalid JSON is to be skipped. The scanner takes the lines after a truncated event for its continuation,

@@ -12,7 +12,6 @@
 #define INPUT_SIZE (512u << 10)
 #define INPUT_LEAST (256u << 10) /* a read into less room is not worth a call */
 #define INPUT_FIRST (64u << 10)  /* capacity of a pipe; for a single event, a larger buffer only costs time */
-#define RECORD_SEPARATOR '\x1e'
 
 void es_input_release(struct es_input *in) {
     free(in->at);
@@ -204,7 +203,7 @@ int es_input_add(struct es_input *in, const char *bytes, size_t len) {
 }
 
 static size_t mark_at(const struct es_input *in, size_t i) {
-    return i < in->end && in->at[i] == RECORD_SEPARATOR ? 1 : fmt_bom(in->at + i, in->end - i);
+    return i < in->end && in->at[i] == ES_RECORD_SEPARATOR ? 1 : fmt_bom(in->at + i, in->end - i);
 }
 
 bool es_input_skip_marks(struct es_input *in) {

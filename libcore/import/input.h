@@ -13,6 +13,8 @@
 #include "libcore/base/buffer.h"
 #include "libcore/import/line_hash.h"
 
+#define ES_RECORD_SEPARATOR '\x1e' /* RFC 7464 */
+
 /* Zero-initialized. Bytes begin .. end of `at` were received and not consumed yet. */
 struct es_input {
     bool eof;

@@ -14,7 +14,7 @@ data_of() { esdb-read "$1" --fields data | sed 's/^{"data"://; s/}$//' | paste -
 }
 
 @test "--json does not split a number that arrives in two pieces" {
-    { printf '1 2'; wait_for 60 esdb-read s --any >/dev/null 2>&1; printf '3\n'; } | esdb-append -q --json -t A s
+    { printf '1\n2'; wait_for 60 esdb-read s --any >/dev/null 2>&1; printf '3\n'; } | esdb-append -q --json -t A s
     assert_equal "$(data_of s)" '1 23'
 }
 
