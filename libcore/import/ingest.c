@@ -23,6 +23,7 @@ enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const c
     va_list args;
 
     g->bad.at = (size_t)(at - g->in.at);
+    g->bad.end = 0;
     g->bad.syntax = false;
     va_start(args, format);
     vsnprintf(g->bad.text, sizeof g->bad.text, format, args);
@@ -404,9 +405,9 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
 
     /* A long event that arrives in pieces is scanned again only after the input has doubled, or when it pauses; and
      * never before a brace arrives that could end it. */
-    if (g->scanned > 0 && !in->eof &&
-        ((len < 2 * g->scanned && !paused) || (*at == '{' && !memchr(at + g->scanned, '}', len - g->scanned))))
-        return len > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, at, "event larger than 16 MiB") : ES_INGEST_MORE;
+    if (g->scanned > 0 && !in->eof && len <= EVENT_TEXT_MAX &&
+        ((len < 2 * g->scanned && !paused) || (g->needs_brace && !memchr(at + g->scanned, '}', len - g->scanned))))
+        return ES_INGEST_MORE;
     switch (scan(g, at, len, &consumed, &err)) {
     case FMT_JSON_OK:
         g->scanned = 0;
@@ -422,17 +423,18 @@ static enum es_ingest_result next_json(struct es_ingest *g, struct esdb_new_even
     case FMT_JSON_MORE:
         in->begin += consumed;
         g->scanned = len - consumed;
-        return g->scanned > EVENT_TEXT_MAX ? es_ingest_bad_syntax(g, in->at + in->begin, "event larger than 16 MiB")
-                                           : ES_INGEST_MORE;
+        g->needs_brace = at[consumed] == '{';
+        if (g->scanned <= EVENT_TEXT_MAX)
+            return ES_INGEST_MORE;
+        es_ingest_bad_syntax(g, at + consumed, "event larger than 16 MiB");
+        return g->o->skip_bad ? es_ingest_limit_skipping(g) : ES_INGEST_BAD;
     default:
         g->scanned = 0;
         if (es_input_skip_marks(in))
             return next_json(g, e, paused);
         enum es_ingest_result answer = es_ingest_bad_json(g, at + err.offset, err.what);
 
-        if (answer == ES_INGEST_BAD && g->o->skip_bad)
-            es_ingest_limit_skipping(g);
-        return answer;
+        return answer == ES_INGEST_BAD && g->o->skip_bad ? es_ingest_limit_skipping(g) : answer;
     }
 }
 
@@ -542,14 +544,4 @@ const char *es_ingest_continuing_needs(const struct es_ingest *g) {
     if (g->array == ES_ARRAY_POSSIBLE || g->array == ES_ARRAY_NONE || g->array == ES_ARRAY_CLOSED)
         return "";
     return ", after a new [";
-}
-
-void es_ingest_skip(struct es_ingest *g) {
-    if (!g->bad.syntax)
-        return;
-    g->in.begin = g->bad.at;
-    g->scanned = 0;
-    g->discarding = true;
-    if (g->array != ES_ARRAY_NONE)
-        g->array = ES_ARRAY_SKIPPED;
 }

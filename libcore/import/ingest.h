@@ -43,6 +43,7 @@ struct es_ingest {
     bool discarding;      /* skip input up to the next newline */
     bool is_in_hole;      /* the NUL bytes that were skipped may go on */
     size_t scanned;       /* bytes after in.begin that were found incomplete */
+    bool needs_brace;     /* only a "}" can complete them */
     uint64_t valid_until; /* offset in the input up to which the current line is known to be JSON */
     enum es_array_state array;
     bool expects_cloudevents; /* the driver may set it: an object of an unknown shape is an invalid CloudEvent */
@@ -67,7 +68,8 @@ struct es_ingest {
 
     struct {
         size_t at;   /* index in in.at */
-        bool syntax; /* the rest of the line is lost */
+        size_t end;  /* index at which to go on after wrong syntax; 0: after the line */
+        bool syntax; /* the input was not consumed, and is lost up to `end` */
         bool final;  /* nothing after it can be read */
         char text[440];
     } bad;
@@ -111,7 +113,7 @@ struct es_reached es_ingest_reached(struct es_ingest *g, bool before_last);
 /* Returns the end of the advice to continue with line N; a constant. */
 const char *es_ingest_continuing_needs(const struct es_ingest *g);
 
-/* Continues after the invalid event, or after its line if it was not valid JSON. */
+/* Continues after the invalid event, or after its lines if it was not valid JSON. */
 void es_ingest_skip(struct es_ingest *g);
 
 #endif

@@ -55,8 +55,10 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
 enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding);
 enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, const char *what);
 
-/* After invalid JSON that is to be skipped: moves the error back if a truncated event has swallowed the next one. */
-void es_ingest_limit_skipping(struct es_ingest *g);
+/* ---- ingest_skip.c ---- */
+
+/* After invalid JSON that is to be skipped: finds its end. ES_INGEST_BAD, or ES_INGEST_MORE if that has not arrived. */
+enum es_ingest_result es_ingest_limit_skipping(struct es_ingest *g);
 
 /* ---- ingest_values.c ---- */
 

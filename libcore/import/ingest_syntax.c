@@ -1,5 +1,4 @@
-/* ingest_syntax.c: explains input that is not JSON, or is in another encoding, and decides how much of it to skip. */
-#include <stdio.h>
+/* ingest_syntax.c: explains input that is not JSON, or is in another encoding. */
 #include <string.h>
 
 #include "format/text/encoding.h"
@@ -62,46 +61,4 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
     es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;
     return ES_INGEST_BAD;
-}
-
-/* Returns whether a line looks like the beginning of another event, after one that had `column` bytes before it on its line.
- * An object that is indented further belongs to that event. Only the first byte after the indentation is examined, since
- * no more may have arrived. */
-static bool begins_event(const struct es_ingest *g, const char *line, uint64_t column) {
-    const char *first = line, *end = g->in.at + g->in.end;
-
-    while (first < end && (*first == ' ' || *first == '\t'))
-        first++;
-    uint64_t indentation = (uint64_t)(first - line);
-
-    if (first == end || indentation > column)
-        return false;
-    if (*first == ',')
-        return g->array != ES_ARRAY_NONE && indentation < column;
-    return *first == '{' || *first == ES_RECORD_SEPARATOR || *first == FMT_BOM[0];
-}
-
-/* Decides how much of invalid JSON is to be skipped. The scanner takes the lines after a truncated event for its continuation,
- * and so fails in an event that may be whole. The error is then moved back to the end of the truncated one. */
-void es_ingest_limit_skipping(struct es_ingest *g) {
-    const struct es_input *in = &g->in;
-    size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin);
-    struct es_text_place start = es_input_place(in, begin);
-    bool spans_lines = false;
-
-    for (size_t i = begin; i < g->bad.at; i++) {
-        if (in->at[i] != '\n')
-            continue;
-        if (begins_event(g, in->at + i + 1, start.byte - 1)) {
-            es_ingest_bad_syntax(g, in->at + i, "invalid JSON: the event is incomplete");
-            break;
-        }
-        spans_lines = true;
-    }
-    if (spans_lines) {
-        size_t len = strlen(g->bad.text);
-
-        snprintf(g->bad.text + len, sizeof g->bad.text - len, "; the event begins on line %llu",
-                 (unsigned long long)start.line);
-    }
 }
