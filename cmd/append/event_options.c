@@ -30,6 +30,13 @@ static const char *check_json(const struct cmd_given *g) {
     return g->value;
 }
 
+static bool is_json(const char *text) {
+    struct fmt_json_error err;
+    struct fmt_json_value v;
+
+    return fmt_json_scan(text, strlen(text), &v, &err) == FMT_JSON_OK;
+}
+
 /* Returns whether the text is a JSON number, true, false or null. */
 static bool is_scalar(struct esdb_text text) {
     struct fmt_json_error err;
@@ -77,7 +84,7 @@ static void add_data(struct es_buffer *data, const struct cmd_given *g) {
         check_json(g);
     if (!is_pair && (*g->value == '@' || strcmp(g->value, "-") == 0))
         cmd_usage_error("%s reads no file; use --json <FILE instead, or --raw <FILE if it is not JSON", g->option);
-    if (!is_pair && (*g->value == '[' || *g->value == '"'))
+    if (is_json(g->value) || (!is_pair && (*g->value == '[' || *g->value == '"')))
         cmd_usage_error("%s takes KEY=VALUE or a JSON object; use --data-json for other JSON", g->option);
     add_pair(data, g, true);
     hint_at_object(g);

@@ -279,10 +279,15 @@ int es_append_take_object(struct es_buffer *object, const char *argument, struct
 
 static int add_metadata(struct es_append_arguments *a, const char *pair, struct esdb_error *err) {
     struct esdb_text key, value;
+    struct fmt_json_error wrong;
+    struct fmt_json_value json;
     int rc = es_append_take_object(&a->metadata, pair, err);
 
     if (rc != ESDB_END)
         return rc;
+    if (fmt_json_scan(pair, strlen(pair), &json, &wrong) == FMT_JSON_OK)
+        return es_fail(err, ESDB_EUSAGE,
+                       "this JSON is not an object; write KEY=VALUE, or give it a key, as in '{\"ids\":[1,2]}'");
     rc = es_parse_pair(pair, &key, &value, err);
     if (rc == 0)
         rc = es_parse_text(pair, err);

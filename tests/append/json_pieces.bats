@@ -88,3 +88,18 @@ keeps() {
     expect 400 POST '/streams/s?json&batch=9&on-error=skip&type=T' --data-binary $'[1] up\n404 no\n{\n "a": x,\n "b": 1\n}\n2\n'
     assert_equal "$(data_of s)" 2
 }
+
+@test "-d and -m do not split JSON at =" {
+    local json
+    for json in '["a=b"]' '"a=b"' ' [{"url":"/?q=1"}]'; do
+        run -2 esdb-append -t T -d "$json" s
+        assert_output --partial 'use --data-json'
+        run -2 esdb-append -t T --no-data -m "$json" s
+        assert_output --partial 'this JSON is not an object'
+    done
+    esdb-append -q -t T --data-json '["a=b"]' -m '{"ids":["a=b"]}' s
+    esdb-append -q -t T -d '[a]=b' -m '[a]=b' s
+    start_server
+    expect 400 POST '/streams/s?json&type=T&metadata=%22a=b%22' -d 1
+    assert_equal "$(data_of s)" '["a=b"] {"[a]":"b"}'
+}
