@@ -100,27 +100,43 @@ static void add_remedies(struct es_buffer *b, const char *introduction, const st
     }
 }
 
-static const struct es_option *find_in_tool(const struct es_option_group *groups, const char *word) {
-    for (; groups->title; groups++)
-        for (const struct es_option *o = groups->options; o->help; o++)
-            if (is_named(o, word) || (is_long(word) && rate_other_names(o, word)))
+/* Where one tool does a job that people expect of another. The same name alone proves nothing: --no-header is about input in
+ * esdb-append, but whoever gives it to esdb-read means the output. */
+static const struct referral {
+    const char *from, *to;
+    const char *options; /* of `to`; NULL: all */
+    bool has_letters;    /* a letter means something else in each tool, except in the two that are easily confused */
+} referrals[] = {
+    {"esdb-tail", "esdb-read", NULL, true},
+    {"esdb-read", "esdb-tail", "follow cursor-file name group ack exec exec-loop", true},
+    {"esdb-read esdb-tail esdb-snapshot", "esdb-fold", "reduce reduce-file init per-stream save-snapshot", false},
+    {"esdb-fold", "esdb-read", "count-by min max mean distinct percentile top top-by", false},
+    {"esdb-stat esdb-stream", "esdb-read", "count count-by top", false},
+    {"esdb-append", "esdb-read", "parse", false},
+    {"esdb-sub", "esdb-tail", "type select once exec exec-loop workers retries backoff park", false},
+    {"esdb-scavenge esdb-init", "esdb-stream", "max-age max-count max-size", false},
+    {"esdb-stream", "esdb-scavenge", "erase erase-selected compress", false},
+};
+
+static const struct es_option *find_referred(const struct referral *r, const char *word) {
+    if (!es_has_word(r->from, cmd_tool_name()) || !(is_long(word) || r->has_letters))
+        return NULL;
+    for (const struct es_option_group *g = es_served_tool(r->to); g->title; g++)
+        for (const struct es_option *o = g->options; o->help; o++) {
+            const bool does_job = !r->options || (o->name && es_has_word(r->options, o->name));
+
+            if (does_job && (is_named(o, word) || (is_long(word) && rate_other_names(o, word))))
                 return o;
+        }
     return NULL;
 }
 
-/* A letter means something else in each tool, so it is only looked up between the two that are easily confused. */
 static void add_other_tool(struct es_buffer *b, const char *separator, const char *word) {
-    static const char *const tools[] = {"esdb-read",   "esdb-tail",     "esdb-append",   "esdb-fold",
-                                        "esdb-stream", "esdb-scavenge", "esdb-snapshot", "esdb-sub",
-                                        "esdb-stat",   "esdb-trace",    "esdb-schema",   "esdb-link"};
-    static const char readers[] = "esdb-read esdb-tail";
+    for (size_t i = 0; i < sizeof referrals / sizeof *referrals; i++) {
+        const struct es_option *o = find_referred(&referrals[i], word);
 
-    for (size_t i = 0; i < sizeof tools / sizeof *tools; i++) {
-        const bool is_append = strcmp(tools[i], "esdb-append") == 0;
-        const struct es_option *o = find_in_tool(is_append ? es_append_groups : es_served_tool(tools[i]), word);
-
-        if (o && (is_long(word) || (es_has_word(readers, tools[i]) && es_has_word(readers, cmd_tool_name())))) {
-            es_buffer_printf(b, "%s%s has ", separator, tools[i]);
+        if (o) {
+            es_buffer_printf(b, "%s%s has ", separator, referrals[i].to);
             add_name(b, o);
             add_description(b, o);
             return;

@@ -1,7 +1,8 @@
 /* advice.h: says what to type instead of an option that the tool does not have.
  *
  * The advice names the options whose rows list the word among their `other_names`. If there are none, it names the nearest
- * option, by spelling or by a shared word, and another tool that has the option. A script gets the same advice as a person. */
+ * option, by spelling or by a shared word, and another tool that has the option, if that tool does the job.
+ * A script gets the same advice as a person. */
 #ifndef CMD_OPTIONS_ADVICE_H
 #define CMD_OPTIONS_ADVICE_H
 
