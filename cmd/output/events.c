@@ -122,6 +122,10 @@ static void take_format(const struct cmd_given *g) {
     char choices[64];
 
     snprintf(choices, sizeof choices, ES_OUTPUT_NAMES "%s%s", own_format ? ", " : "", own_format ? own_format : "");
+    if (es_has_word("raw cat text plain", g->value) && !es_has_word(choices, g->value))
+        cmd_usage_error("%s: invalid value '%s'; use -o data for the data alone, or -R --jq .data.KEY for one field "
+                        "without quotes; the formats are %s",
+                        g->option, g->value, choices);
 
     int chosen = cmd_choice_of(g, choices);
 

@@ -25,7 +25,7 @@ const struct es_option es_read_range_options[] = {
     {0, "first", NULL, "print only the first event, like -n 1", .flags = ES_REMOTE, .rest_help = "the first event only",
      .other_names = "--oldest --earliest --one"},
     {'r', "reverse", NULL, "newest first", .flags = ES_REMOTE,
-     .other_names = "--backwards --backward --desc --descending --newest --newest-first --latest --tail --recent"},
+     .other_names = "--backwards --backward --desc --descending --newest --newest-first --latest --recent"},
     {0},
 };
 

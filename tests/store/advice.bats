@@ -24,3 +24,21 @@ advises() {
     advises 'esdb-fold has --reduce' esdb-read s --reduce .
     advises 'esdb-read has --count-by' esdb-tail s --count-by type
 }
+
+@test "the advice for --format leads to the fields of an access log" {
+    advises '--lines for a log of text; esdb-read --parse combined' esdb-append --format nginx web
+    esdb-append -q --lines -t Hit web <<<'192.0.2.1 - - [23/Nov/2025:10:00:00 +0000] "GET / HTTP/1.1" 404 5 "-" "curl"'
+    assert_equal "$(esdb-read web --parse combined --jq .data.status)" 404
+}
+
+@test "the advice for -o raw, --tail and --no-header gives that output" {
+    advises 'use -o data for the data alone, or -R --jq .data.KEY' esdb-read s -o raw
+    assert_equal "$(esdb-read s -o data)" $'a\nb\nc'
+    esdb-append -q -t Seen -d city=Oslo visits
+    assert_equal "$(esdb-read visits -R --jq .data.city)" Oslo
+    advises 'use esdb-tail -n N --until-end STREAM, or --reverse -n N' esdb-read s --tail 2
+    assert_equal "$(esdb-tail -n 2 --until-end s -o data)" $'b\nc'
+    assert_equal "$(esdb-read --reverse -n 2 s -o data)" $'c\nb'
+    advises 'use -o csv | tail -n +2' esdb-read s --no-header
+    assert_equal "$(esdb-read s --fields version,data -o csv | tail -n +2)" $'0,a\n1,b\n2,c'
+}
