@@ -132,6 +132,9 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
         cmd_check_argument(g, es_parse_expected(g->value, &r->expected, &err), &err);
     r->action = (enum cmd_stream_action)CMD_FIND_ACTION_WITH_HINT(
         args, actions, " (esdb-append creates a stream, and esdb-read prints its events)");
+    if (r->action == TRUNCATE && (r->has_max_age || r->has_max_count || r->has_max_size))
+        cmd_usage_error("truncate takes --before VERSION; a limit can only be used with set, and the events then stay "
+                        "until you run esdb-scavenge");
     cmd_check_action_options(actions[r->action].name);
     cmd_refuse_both("archive", "no-archive");
     cmd_refuse_both("regex", "literal");

@@ -53,11 +53,11 @@ const struct es_option es_stream_truncate_options[] = {
 };
 
 const struct es_option es_stream_set_options[] = {
-    {0, "max-age", "AGE", "older events may be removed: 90d, 12h; 0: no limit", .flags = ES_REMOTE, .actions = "set",
-     .other_names = "--ttl --retention --older-than --expire"},
-    {0, "max-count", "N", "all but the newest N events may be removed; 0: no limit", .flags = ES_REMOTE,
-     .actions = "set", .other_names = "--keep --keep-last --maxlen --max-events"},
-    {0, "max-size", "SIZE", "the oldest events may be removed while the store is larger: 20G; 0: no limit",
+    {0, "max-age", "AGE", "let esdb-scavenge remove older events when it runs: 90d, 12h; 0: no limit",
+     .flags = ES_REMOTE, .actions = "set", .other_names = "--ttl --retention --older-than --expire"},
+    {0, "max-count", "N", "let esdb-scavenge remove all but the newest N events when it runs; 0: no limit",
+     .flags = ES_REMOTE, .actions = "set", .other_names = "--keep --keep-last --maxlen --max-events"},
+    {0, "max-size", "SIZE", "let esdb-scavenge remove the oldest events while the store is larger: 20G; 0: no limit",
      .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set", .other_names = "--max-bytes --vacuum-size"},
     {0, "archive", "[DIRECTORY]", "every scavenge archives the events before it removes them; default: STORE/archive",
      .flags = ES_SINCE_1_0, .actions = "set"},

@@ -74,5 +74,10 @@ s/accept \(the warning that ends with [^,]*\), and do not [a-z]* it/silence \1/
 s/\t\t--output\tFORMAT\t/\t-o\t--output\tFORMAT\t/
 /^option\tesdb-read\t/s/\t\t--count\t/\t-c\t--count\t/
 /^option\tesdb-tail\t/s/\t-f\t\t\tignored, for compatibility .*/\t-f\t--follow\t\twait for new events; this is the default/
+# The limits of a policy name the tool that applies them.
+/^option\tesdb-stream\t\|^parameter\tPUT \/policies/{
+s/\(older events\|all but the newest N events\) may be removed/let esdb-scavenge remove \1 when it runs/
+s/the oldest events may be removed/let esdb-scavenge remove the oldest events/
+}
 # Imports that run for long wait longer.
 /^option\tesdb-append\t/s/a lock, or for a cluster's majority; default 5s/a lock or a cluster; default 5s, but 10min with --follow or an open pipe/

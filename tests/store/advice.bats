@@ -42,3 +42,12 @@ advises() {
     advises 'use -o csv | tail -n +2' esdb-read s --no-header
     assert_equal "$(esdb-read s --fields version,data -o csv | tail -n +2)" $'0,a\n1,b\n2,c'
 }
+
+@test "the advice for truncate --keep says that a scavenge removes the events" {
+    advises 'use --max-count N (with set): let esdb-scavenge remove' esdb-stream truncate s --keep 1
+    advises 'stay until you run esdb-scavenge' esdb-stream truncate s --max-count 1
+    esdb-stream set s --max-count 1
+    assert_equal "$(esdb-read s --count)" 3
+    esdb-scavenge -q
+    assert_equal "$(esdb-read s -o data)" c
+}
