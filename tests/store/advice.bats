@@ -51,3 +51,9 @@ advises() {
     esdb-scavenge -q
     assert_equal "$(esdb-read s -o data)" c
 }
+
+@test "the README shows a whole event as esdb-read prints it" {
+    local varying='(.position, .event_id, .epoch_us) |= type'
+    esdb-append -q --type OrderPlaced -d total=12 order-1
+    assert_equal "$(grep -A 1 '^{"position"' "$REPO/README.md" | jq -c "$varying")" "$(esdb-read order-1 | jq -c "$varying")"
+}
