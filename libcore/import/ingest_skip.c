@@ -1,8 +1,8 @@
 /* ingest_skip.c: decides how much of invalid JSON is skipped.
  *
- * A broken value is skipped to the end of the line with the error or, if it is spread over lines, as far as its indentation
- * shows. Its quotes and brackets cannot be counted, because one of them may be the fault. Nothing is consumed before that end
- * has arrived, so that a resumed import never begins inside the value. */
+ * A broken value is skipped to the end of the line with the error or, with --json, as far as its indentation shows, because there
+ * each of its strings and numbers would pass for an event. Its quotes and brackets cannot be counted, as one of them may be the
+ * fault. --json consumes nothing before that end has arrived, so that a resumed import never begins inside the value. */
 #include <stdio.h>
 #include <string.h>
 
@@ -22,6 +22,15 @@ static const char *next_line(const struct es_input *in, const char *at) {
     const char *newline = memchr(at, '\n', (size_t)(in->at + in->end - at));
 
     return newline ? newline + 1 : NULL;
+}
+
+/* Returns the last byte of a value before `end` that is not white space. */
+static const char *last_byte(const char *value, const char *end) {
+    const char *last = end - 1;
+
+    while (last > value && fmt_space(last, 1) == 1)
+        last--;
+    return last;
 }
 
 static size_t indentation_of(const struct es_input *in, const char *line) {
@@ -87,13 +96,11 @@ static struct layout layout_of(const struct es_ingest *g, const char *value, uin
     const char *second_line = next_line(&g->in, value);
     struct layout l = {.column = column, .margin = column};
 
-    if (!second_line || (*value != '{' && g->o->form != ESDB_IMPORT_VALUES))
+    if (!second_line)
         return l;
-    const char *last = second_line - 1;
+    const char *last = last_byte(value, second_line);
     size_t inner = indentation_of(&g->in, second_line);
 
-    while (last > value && fmt_space(last, 1) == 1)
-        last--;
     l.closer = awaited_closer(value, last);
     l.is_bare = last == value;
     if (l.is_bare && inner > 0 && inner <= column) /* as after "}, {" */
@@ -105,6 +112,8 @@ static struct layout layout_of(const struct es_ingest *g, const char *value, uin
 static const char *end_of_spread(const struct es_ingest *g, const char *value, const struct layout *l) {
     const struct es_input *in = &g->in;
     const char *error = in->at + g->bad.at;
+    const char *previous = value;
+    bool has_array = false;
 
     for (const char *line = next_line(in, value); line; line = next_line(in, line)) {
         size_t indentation = indentation_of(in, line);
@@ -112,6 +121,10 @@ static const char *end_of_spread(const struct es_ingest *g, const char *value, c
 
         if (first == in->at + in->end)
             return NULL;
+        has_array |= memchr(previous, '[', (size_t)(line - previous)) != NULL;
+        previous = line;
+        if (first >= error && *first == '{' && !has_array && *last_byte(value, line) != ':')
+            return line; /* it is neither an element nor a member, however far it is indented */
         if (first < error || indentation > l->margin || fmt_space(first, 1) == 1)
             continue;
         if (*first == l->closer)
@@ -129,7 +142,7 @@ enum es_ingest_result es_ingest_limit_skipping(struct es_ingest *g) {
     size_t begin = in->begin + fmt_space(in->at + in->begin, in->end - in->begin);
     struct es_text_place start = es_input_place(in, begin);
 
-    if (find_truncation(g, begin, start) || g->bad.final)
+    if (find_truncation(g, begin, start) || g->bad.final || g->o->form != ESDB_IMPORT_VALUES)
         return ES_INGEST_BAD;
     struct layout l = layout_of(g, in->at + begin, start.byte - 1);
     const char *end = l.closer ? end_of_spread(g, in->at + begin, &l) : next_line(in, in->at + g->bad.at);
@@ -139,7 +152,7 @@ enum es_ingest_result es_ingest_limit_skipping(struct es_ingest *g) {
         return ES_INGEST_BAD;
     }
     if (in->end - begin > EVENT_TEXT_MAX) {
-        g->bad.final = l.closer && g->is_mapped; /* any of its parts would pass for an event */
+        g->bad.final = l.closer != '\0'; /* any of its parts would pass for an event */
         return ES_INGEST_BAD;
     }
     in->begin = begin;

@@ -54,9 +54,7 @@ keeps() {
     keeps '{"n":2}' '[\n  {\n    "a": 1,\n  },\n  {"n":2}\n]\n'
     keeps '{"n":2}' '{\n  "a": NaN,\n  "b": [\n{"n":2}\n'
     keeps '1 4' '1\n[\n  2,\n  3\n]\n4\n'
-    printf '%b' '{\n  "a": NaN,\n'"$rest"'\n{"n":2}\n' >input
-    run -8 esdb-append -q --map data=.n --on-error skip -t T s <input
-    assert_equal "$(data_of s)" 2
+    keeps '{"n":2} {"n":3}' '{"a":"cut,\n  {"n":2}\n  {"n":3}\n'
 }
 
 @test "an import of a growing file does not continue inside what it skips" {
