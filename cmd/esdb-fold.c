@@ -6,7 +6,6 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/excluded_day.h"
 #include "cmd/select/seen_option.h"
-#include "libcore/filter/native/path.h"
 #include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
@@ -61,24 +60,12 @@ static void take_kind(struct cmd_fold_request *r, const char *name, enum esdb_fo
     }
 }
 
-/* A saved sum is recognized by its path, and older versions need the first dot. So data.x becomes .data.x. */
-static struct esdb_text with_first_dot(struct esdb_text path) {
-    static struct es_buffer dotted;
-
-    if (fmt_text_begins(path, ".") || es_path_parse_option(path, &(struct es_path){0}, NULL) != 0)
-        return path;
-    es_buffer_printf(&dotted, ".%.*s", (int)path.len, path.at);
-    return cmd_buffer_text(&dotted);
-}
-
 static void take_options(struct cmd_fold_request *r) {
     take_kind(r, "reduce", ESDB_FOLD_REDUCE);
     take_kind(r, "reduce-file", ESDB_FOLD_REDUCE);
     take_kind(r, "sum", ESDB_FOLD_SUM);
     take_kind(r, "count", ESDB_FOLD_COUNT);
     take_kind(r, "stats", ESDB_FOLD_STATS);
-    if (cmd_has("sum"))
-        r->options.program = with_first_dot(r->options.program);
     if (cmd_has("reduce-file"))
         r->options.program = fmt_text(cmd_read_program(cmd_first("reduce-file")));
     r->options.init = fmt_text(cmd_text("init"));

@@ -1,13 +1,13 @@
 /* count_by.c: see count_by.h. */
 #include "cmd/read/count_by.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
 #include "cmd/options/program_arguments.h"
 #include "cmd/output/text_table.h"
+#include "cmd/read/expressions.h"
 #include "format/text/json_path.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/scanning.h"
@@ -15,13 +15,11 @@
 
 static esdb_jq *jq; /* NULL: no key or statistic is an expression */
 
-static void open_jq(const char *program, uint64_t timeout_ms) {
-    struct esdb_jq_options o = {.timeout_ms = (uint32_t)timeout_ms, .timeout_option = "--jq-timeout"};
-    struct esdb_error err = {0};
-    int rc = esdb_jq_open(fmt_text(program), &o, &jq, &err);
+static void open_jq(const esdb_tally *t) {
+    struct esdb_text texts[ES_TALLY_PARTS_MAX + ES_TALLY_STATISTICS_MAX];
+    size_t count = es_tally_programs(t, texts);
 
-    if (rc != 0)
-        exit(cmd_finish(cmd_report(rc, &err)));
+    jq = cmd_expressions_open(fmt_text(es_tally_jq_program(t)), texts, count);
 }
 
 static bool is_statistic(const struct cmd_given *g) {
@@ -110,7 +108,6 @@ static void bind_expressions(const esdb_tally *t) {
 }
 
 esdb_tally *cmd_count_by_begin(void) {
-    uint64_t timeout_ms = cmd_milliseconds_in("jq-timeout", 1, 86400000, 0, "from 1ms to 24h");
     esdb_tally *t = open_tally();
 
     if (!es_tally_jq_program(t))
@@ -118,7 +115,7 @@ esdb_tally *cmd_count_by_begin(void) {
     bind_expressions(t);
     esdb_tally_close(t);
     t = open_tally();
-    open_jq(es_tally_jq_program(t), timeout_ms);
+    open_jq(t);
     return t;
 }
 
@@ -157,18 +154,11 @@ int cmd_count_by_add(esdb_tally *t, const struct esdb_event *e, struct esdb_text
     return rc == 0 && jq && es_tally_has_deferred_enough(t) ? take_results(t, err) : rc;
 }
 
-static int report_failures(void) {
-    struct esdb_jq_failures failures = {0};
+static int report_failures(const esdb_tally *t) {
+    struct esdb_text texts[ES_TALLY_PARTS_MAX + ES_TALLY_STATISTICS_MAX];
+    size_t count = es_tally_programs(t, texts);
 
-    if (jq)
-        esdb_jq_get_failures(jq, &failures);
-    if (failures.count == 0)
-        return 0;
-    cmd_out_flush(cmd_stdout());
-    cmd_message("%sleft out %" PRIu64 " event%s on which an expression failed (first at position %" PRIu64 ": %s)",
-                cmd_has("count-by") ? "--count-by: " : "", failures.count, failures.count == 1 ? "" : "s",
-                failures.position, failures.text);
-    return ES_EXIT_INVALID;
+    return jq ? cmd_expressions_report(jq, cmd_has("count-by") ? "--count-by: " : "", texts, count) : 0;
 }
 
 /* Adds the columns of the statistics that may be long, or of the others. Returns the new number of columns. */
@@ -235,5 +225,5 @@ int cmd_count_by_print(esdb_tally *t) {
             print_aligned(out, t, &g);
         else
             cmd_print_lines(out, g.json);
-    return rc < 0 ? cmd_report(rc, &err) : report_failures();
+    return rc < 0 ? cmd_report(rc, &err) : report_failures(t);
 }

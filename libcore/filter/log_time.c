@@ -43,7 +43,7 @@ enum doubt {
 };
 
 struct source {
-    struct esdb_text text; /* of the path */
+    struct esdb_text program; /* in jq, which reads at least the value at the path */
     struct es_path path;
     const char *order; /* of the date; NULL: the text must show it */
     bool is_line;      /* the path is the whole text of a line, not a field that was meant for a time */
@@ -80,8 +80,8 @@ static int parse_source(struct esdb_text text, struct source *out, struct esdb_e
             text = rest;
         }
     }
-    out->text = text;
-    int rc = es_path_parse(text, &out->path, err);
+    out->program = es_path_parse(text, &out->path, NULL) == 0 ? text : FMT_TEXT(".");
+    int rc = es_path_parse_option(text, &out->path, err);
     if (rc == 0 && out->path.field == ES_FIELD_LOGGED_US)
         return es_fail(err, ESDB_EUSAGE, ".logged_us is the result of --log-time; name the field that has the time");
     out->is_line = rc == 0 && out->path.field == ES_FIELD_DATA && out->path.count == 0;
@@ -292,14 +292,14 @@ enum es_logged es_log_time_read(struct es_log_time *t, const struct esdb_event *
 void es_log_time_follow_line(struct es_log_time *t) {
     for (struct source *s = t->sources; s < t->sources + t->count; s++)
         if (s->is_line) {
-            s->text = FMT_TEXT(".data.line");
+            s->program = FMT_TEXT(".data.line");
             s->path.step[s->path.count++] = (struct es_path_step){.name = FMT_TEXT("line")};
         }
 }
 
 size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out) {
     for (size_t i = 0; i < t->count; i++)
-        out[i] = t->sources[i].text;
+        out[i] = t->sources[i].program;
     return t->count;
 }
 

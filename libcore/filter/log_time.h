@@ -32,7 +32,7 @@ void es_log_time_close(struct es_log_time *t); /* NULL is allowed */
 /* For --parse: makes the path .data stand for the line, which has moved to .data.line. */
 void es_log_time_follow_line(struct es_log_time *t);
 
-/* Writes its paths, which it owns, and returns their number. */
+/* Writes for each path a jq program that reads at least its value, and returns their number. It owns them. */
 size_t es_log_time_paths(const struct es_log_time *t, struct esdb_text *out);
 
 /* Reads the time at the first path that has one. Several threads may call this at once. */

@@ -58,7 +58,7 @@ static int open_kind(esdb_fold *f, struct esdb_error *err) {
     case ESDB_FOLD_REDUCE:
         return es_fold_reduce_open(f, err);
     case ESDB_FOLD_SUM:
-        return es_path_parse(f->program, &f->path, err);
+        return es_path_parse_option(f->program, &f->path, err);
     case ESDB_FOLD_COUNT:
         return es_fold_count_open(f, err);
     default:
@@ -71,6 +71,12 @@ void esdb_fold_on_progress(esdb_fold *f, void (*fn)(void *context, uint64_t done
     f->context = context;
 }
 
+/* A saved sum is recognized by its path, so data.x must become .data.x. */
+static bool lacks_first_dot(const struct esdb_fold_options *o) {
+    return o->kind == ESDB_FOLD_SUM && !fmt_text_begins(o->program, ".") &&
+           es_path_parse_option(o->program, &(struct es_path){0}, NULL) == 0;
+}
+
 int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct esdb_error *err) {
     esdb_fold *f = calloc(1, sizeof *f);
     if (!f)
@@ -80,9 +86,11 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
     f->accepts_losses = o->flags & ESDB_FOLD_NO_SNAPSHOTS;
     f->jq.options = (struct es_jq_options){
         .stays_compiled = true, .timeout_ms = o->timeout_ms, .timeout_option = o->timeout_option};
+    if (lacks_first_dot(o))
+        es_buffer_add_string(&f->program_text, ".");
     es_buffer_add_text(&f->program_text, o->program);
     es_buffer_add(&f->program_text, "", 1); /* so that an empty program is not absent */
-    f->program = (struct esdb_text){f->program_text.chars, o->program.len};
+    f->program = (struct esdb_text){f->program_text.chars, f->program_text.len - 1};
     int rc = f->program_text.failed ? es_fail(err, -ENOMEM, "fold") : take_init(f, o->init, err);
     if (rc == 0)
         rc = open_kind(f, err);

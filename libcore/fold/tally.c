@@ -435,8 +435,8 @@ static bool sort_groups(esdb_tally *t) {
 }
 
 /* A statistic with a condition or a regular expression of its own, such as the bytes of failed requests, has no value on a quiet day. */
-static bool selects_events(struct esdb_text expression) {
-    for (struct es_jq_words w = {.rest = expression}; es_jq_words_next(&w);)
+static bool selects_events(const struct es_tally_statistic *s) {
+    for (struct es_jq_words w = {.rest = s->text}; s->is_expression && es_jq_words_next(&w);)
         if (es_jq_word_is_among(w.word, "select if capture match scan"))
             return true;
     return false;
@@ -453,7 +453,7 @@ static int finish(esdb_tally *t, struct esdb_error *err) {
         return es_fail(err, -ENOMEM, "sorting the groups");
     es_tally_warn_of_doubts(&t->pool.doubts);
     for (size_t i = 0; i < t->plan.statistics; i++)
-        if (!t->has_value[i] && !selects_events(t->plan.statistic[i].text))
+        if (!t->has_value[i] && !selects_events(&t->plan.statistic[i]))
             es_warn_of_no_values(t->plan.statistic[i].aggregate->name, t->plan.statistic[i].text);
     return 0;
 }

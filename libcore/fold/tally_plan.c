@@ -53,18 +53,9 @@ static bool is_number_with_unit(struct esdb_text text) {
     return digits > 0 && end > digits && end == text.len;
 }
 
-/* A mistyped word or path is no expression, so that it gets an error instead of a group of nulls. */
-static bool is_expression(struct esdb_text text) {
-    struct es_jq_words w = {.rest = text};
-    struct es_path path;
-    if (text.len == 0 || es_path_parse_option(text, &path, NULL) == 0 || !es_jq_words_next(&w))
-        return false;
-    return (w.word.kind != ES_JQ_WORD_NAME && w.word.kind != ES_JQ_WORD_PATH) || es_jq_words_next(&w);
-}
-
 /* Finds the field of the data in a path, or in an expression that only passes it on, such as `.data.version | tostring`. */
 static bool find_shown_field(struct esdb_text text, struct es_path *path) {
-    if (es_path_parse_option(text, path, NULL) != 0) {
+    if (es_is_expression(text) || es_path_parse_option(text, path, NULL) != 0) {
         size_t paths = 0;
         for (struct es_jq_words w = {.rest = text}; es_jq_words_next(&w);)
             if (w.word.kind == ES_JQ_WORD_PATH && es_path_parse(w.word.text, path, NULL) == 0)
@@ -158,7 +149,7 @@ static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_
         p.kind = ES_PART_TIME;
     else if (fmt_text_is(text, "category"))
         p.kind = ES_PART_CATEGORY;
-    else if (t->allows_jq && is_expression(text) && !is_number_with_unit(text))
+    else if (t->allows_jq && es_is_expression(text) && !is_number_with_unit(text))
         p.kind = ES_PART_EXPRESSION;
     else if (!fmt_text_begins(text, ".") && es_path_parse_option(text, &p.path, NULL) != 0)
         return es_fail(err, ESDB_EUSAGE,
@@ -175,22 +166,28 @@ static int add_part(struct es_tally_plan *t, struct esdb_text text, struct esdb_
     return 0;
 }
 
-/* Splits the keys at commas outside strings and brackets. */
-static int add_parts(struct es_tally_plan *t, struct esdb_text keys, struct esdb_error *err) {
-    struct es_jq_words w = {.rest = keys};
-    const char *begin = keys.at;
+/* A key ends at a comma outside strings and brackets. In a path like data.Order #, jq's signs mean nothing. */
+static size_t first_key_length(struct esdb_text keys) {
     ptrdiff_t depth = 0;
-    while (es_jq_words_next(&w)) {
-        depth += es_jq_word_is(w.word, "(") || es_jq_word_is(w.word, "[") || es_jq_word_is(w.word, "{");
-        depth -= es_jq_word_is(w.word, ")") || es_jq_word_is(w.word, "]") || es_jq_word_is(w.word, "}");
-        if (depth > 0 || !es_jq_word_is(w.word, ","))
-            continue;
-        int rc = add_part(t, (struct esdb_text){begin, (size_t)(w.word.text.at - begin)}, err);
-        if (rc < 0)
-            return rc;
-        begin = w.word.text.at + 1;
+    if (es_begins_with_bare_path(keys))
+        return es_path_length_in_list(keys);
+    for (struct es_jq_words w = {.rest = keys}; es_jq_words_next(&w);) {
+        depth += es_jq_word_is_among(w.word, "( [ {");
+        depth -= es_jq_word_is_among(w.word, ") ] }");
+        if (depth <= 0 && es_jq_word_is(w.word, ","))
+            return (size_t)(w.word.text.at - keys.at);
     }
-    return add_part(t, (struct esdb_text){begin, (size_t)(keys.at + keys.len - begin)}, err);
+    return keys.len;
+}
+
+static int add_parts(struct es_tally_plan *t, struct esdb_text keys, struct esdb_error *err) {
+    for (;;) {
+        size_t len = first_key_length(keys);
+        int rc = add_part(t, (struct esdb_text){keys.at, len}, err);
+        if (rc < 0 || len == keys.len)
+            return rc;
+        keys = (struct esdb_text){keys.at + len + 1, keys.len - len - 1};
+    }
 }
 
 /* Takes a plain decimal from 0 to 100. */
@@ -211,7 +208,7 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
     struct es_tally_statistic *s = &t->statistic[t->statistics++];
     s->aggregate = es_aggregate_find(w->aggregate);
     s->text = text;
-    s->is_expression = t->allows_jq && is_expression(text);
+    s->is_expression = t->allows_jq && es_is_expression(text);
     assert(s->aggregate);
     s->is_time = s->aggregate->takes == ES_TAKES_STRINGS && fmt_text_is(text, "time");
     s->shows_field = s->aggregate == es_aggregate_find("distinct") && find_shown_field(text, &s->path);

@@ -39,14 +39,11 @@ struct esdb_text es_column_path(const struct es_event_column *c) {
     return (struct esdb_text){c->name.at, c->name.len - (c->is_spread ? FMT_LEN("[]") : 0)};
 }
 
-/* Names need no quotes unless the path has an index, so that an imported column like Order Date is given as it is. */
 static int parse_column(struct es_event_column *c, const char *name, struct esdb_error *err) {
     c->name = fmt_text(name);
     c->is_spread = fmt_text_ends(c->name, "[]");
 
-    size_t len = strcspn(name, ".["), path_len = es_column_path(c).len;
-    enum es_path_syntax syntax = memchr(name, '[', path_len) ? ES_PATH_JQ : ES_PATH_NAMES;
-    struct esdb_text rest = {name + len, path_len - len};
+    size_t len = strcspn(name, ".[");
     struct es_path *p = &c->path;
     int rc = find_field((struct esdb_text){name, len}, &p->field, err);
 
@@ -56,10 +53,8 @@ static int parse_column(struct es_event_column *c, const char *name, struct esdb
         return es_fail(err, ESDB_EUSAGE, "a name is not UTF-8");
     if (len < c->name.len && p->field != ES_FIELD_DATA && p->field != ES_FIELD_METADATA)
         return es_fail(err, ESDB_EUSAGE, "%s: only data and metadata have members", name);
-    for (p->count = 0; rest.len > 0; p->count++)
-        if (p->count == ES_PATH_STEPS_MAX || !es_path_next(&rest, syntax, &p->step[p->count]))
-            return es_fail(err, ESDB_EUSAGE, "'%s' is not a path like data.city, data.\"a, b\" or data.items[0].sku",
-                           name);
+    if (es_path_parse_members(es_column_path(c), len, p->field, p, NULL) != 0)
+        return es_fail(err, ESDB_EUSAGE, "'%s' is not a path like data.city, data.\"a, b\" or data.items[0].sku", name);
     return 0;
 }
 
@@ -78,14 +73,11 @@ static int add_column(struct es_event_columns *c, const char *name, struct esdb_
 
 /* Ends the first name with a NUL. Returns the next one, or NULL. */
 static char *split(char *at) {
-    for (bool is_quoted = false; *at != '\0'; at++) {
-        is_quoted ^= *at == '"';
-        if (*at == ',' && !is_quoted) {
-            *at = '\0';
-            return at + 1;
-        }
-    }
-    return NULL;
+    at += es_path_length_in_list(fmt_text(at));
+    if (*at == '\0')
+        return NULL;
+    *at = '\0';
+    return at + 1;
 }
 
 int es_columns_parse(struct es_event_columns *c, const char *list, struct esdb_error *err) {

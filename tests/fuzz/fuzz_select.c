@@ -8,6 +8,7 @@
 #include "format/text/json.h"
 #include "libcore/esdb.h"
 #include "libcore/filter/filter.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/filter/native/predicate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -75,6 +76,20 @@ static void judge(struct esdb_text match, struct esdb_text bytes) {
     es_filter_release(&f);
 }
 
+/* Whatever is a path in jq is the same path in an option. */
+static void parse_path(struct esdb_text text) {
+    struct es_path in_jq, in_option;
+    const bool is_path = es_path_parse_option(text, &in_option, NULL) == 0;
+
+    assert(es_path_length_in_list(text) <= text.len);
+    if (es_path_parse(text, &in_jq, NULL) != 0)
+        return;
+    assert(is_path && !es_is_expression(text) && in_jq.field == in_option.field && in_jq.count == in_option.count);
+    for (size_t i = 0; i < in_jq.count; i++)
+        assert(in_jq.step[i].name.at == in_option.step[i].name.at &&
+               in_jq.step[i].name.len == in_option.step[i].name.len);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const uint8_t *newline = size > 0 ? memchr(data, '\n', size) : NULL;
     size_t len = newline ? (size_t)(newline - data) : size;
@@ -96,6 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         ask(p, bytes, true);
     es_predicate_close(p);
     judge(expr, bytes);
+    parse_path(expr);
     free((char *)expr.at);
     free((char *)bytes.at);
     return 0;

@@ -1,4 +1,7 @@
-/* path.h: paths to one value of an event or an object, as in .data.items[0].price. */
+/* path.h: paths to one value of an event or an object, as in .data.items[0].price.
+ *
+ * In the value of an option, a name extends to the next dot, so that an imported column like Order Date is given as it is; only a
+ * path with an index needs jq's quotes. */
 #ifndef ES_FILTER_NATIVE_PATH_H
 #define ES_FILTER_NATIVE_PATH_H
 
@@ -33,8 +36,23 @@ struct es_path {
 /* Parses one, in jq's syntax. The text is borrowed. ESDB_EUSAGE. */
 int es_path_parse(struct esdb_text text, struct es_path *out, struct esdb_error *err);
 
-/* The same for the value of an option, which may also lack the first dot, or be type, stream or id (field_names.h). */
+/* The same for the value of an option, which may also lack the first dot, or be type, stream or id (field_names.h). A name that
+ * looks like a computation needs quotes, so that data.a * 2 gets an error instead of an empty result. */
 int es_path_parse_option(struct esdb_text text, struct es_path *out, struct esdb_error *err);
+
+/* Parses such a value from `offset` on, where the name of `field` ends, and takes any name. ESDB_EUSAGE. */
+int es_path_parse_members(struct esdb_text text, size_t offset, enum es_field field, struct es_path *out,
+                          struct esdb_error *err);
+
+/* Returns the length of the first path of a list, which ends at a comma outside of quotes. */
+size_t es_path_length_in_list(struct esdb_text list);
+
+/* Returns whether the text begins like data.city, as no jq program can. */
+bool es_begins_with_bare_path(struct esdb_text text);
+
+/* Decides for an option that takes both a path and a jq expression. With its first dot, .data.a-1 is a subtraction. A mistyped
+ * word or path is no expression, so that it gets an error instead of nulls. */
+bool es_is_expression(struct esdb_text text);
 
 /* Finds the value at the path. Returns false if there is none. */
 bool es_path_find(const struct es_path *p, const struct esdb_event *e, struct es_value *out);
