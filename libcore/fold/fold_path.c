@@ -5,6 +5,7 @@
 
 #include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
+#include "libcore/fold/not_a_number.h"
 
 bool es_is_lone_dash(const struct es_value *v) {
     return v->kind == ES_STRING && v->stored && fmt_text_is(v->text, "\"-\"");
@@ -37,7 +38,9 @@ int es_path_sum(const struct es_path *p, struct esdb_text text, const struct esd
     *is_found = true;
     es_unwrap_summand(&value);
     if (value.kind != ES_NUMBER) {
-        snprintf(why->text, sizeof why->text, "%.*s is not a number", text.len > 100 ? 100 : (int)text.len, text.at);
+        char explanation[ES_NOT_A_NUMBER_ROOM];
+        snprintf(why->text, sizeof why->text, "%.*s is not a number: %s", text.len > 100 ? 100 : (int)text.len, text.at,
+                 es_explain_not_a_number(&value, p, explanation));
         return ESDB_EINVALID;
     }
     if (!es_decimal_parse(es_value_number_text(&value, room), &d) || !es_decimal_add(sum, &d)) {

@@ -76,7 +76,7 @@ void es_tagged_release(struct es_tagged *t); /* empty afterwards, reusable */
 
 /* Why something cannot be folded. */
 struct es_tagged_why {
-    char text[256];
+    char text[448];
 };
 
 /* Reads an object into a patch, which is cleared first. 0, ESDB_EINVALID (*why says which member), -ENOMEM. */

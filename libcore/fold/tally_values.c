@@ -7,10 +7,10 @@
 #include "format/checksum.h"
 #include "format/text/base64.h"
 #include "libcore/filter/jq_transform.h"
-#include "libcore/filter/native/text_order.h"
 #include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
+#include "libcore/fold/not_a_number.h"
 #include "libcore/os/c_locale.h"
 
 #define NATIVE_KEYS_MAX (8u << 10) /* bytes for one event; more are left to jq, which limits time and output */
@@ -243,17 +243,20 @@ static int put_output(const struct es_tally_plan *t, size_t i, struct esdb_text 
     return put_input(t, i, &v, NULL, is_parsed, out);
 }
 
-static int refuse_value(const struct es_tally_statistic *s, const struct esdb_event *e, int why,
-                        struct esdb_error *err) {
-    return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %.*s %s", (unsigned long long)e->version,
+static int refuse_value(const struct es_tally_statistic *s, const struct esdb_event *e, const struct es_value *v,
+                        int why, struct esdb_error *err) {
+    char room[ES_NOT_A_NUMBER_ROOM];
+    return es_fail_stream(err, ESDB_EINVALID, e->stream_id, "version %llu: %.*s %s%s", (unsigned long long)e->version,
                           s->text.len > 100 ? 100 : (int)s->text.len, s->text.at,
-                          why == -ERANGE ? "has more than 38 digits" : "is not a number");
+                          why == -ERANGE ? "has more than 38 digits" : "is not a number: ",
+                          why == -ERANGE ? "" : es_explain_not_a_number(v, &s->path, room));
 }
 
 /* Completes the input that put_input() has begun and refused. */
-static int put_refusal(const struct es_tally_statistic *s, const struct esdb_event *e, int why, struct es_buffer *out) {
+static int put_refusal(const struct es_tally_statistic *s, const struct esdb_event *e, const struct es_value *v,
+                       int why, struct es_buffer *out) {
     struct esdb_error refusal = {0};
-    refuse_value(s, e, why, &refusal);
+    refuse_value(s, e, v, why, &refusal);
     return put_part(out, ES_INPUT_REFUSAL, refusal.text, strlen(refusal.text));
 }
 
@@ -269,10 +272,10 @@ static int put_path_input(const struct es_tally_plan *t, size_t i, const struct 
         es_unwrap_summand(&v);
     int rc = put_input(t, i, &v, e, es_event_is_parsed(e), out);
     if (rc < 0 && rc != -ENOMEM && t->jq_program.len > 0) /* an expression may yet leave the event out */
-        rc = put_refusal(s, e, rc, out);
+        rc = put_refusal(s, e, &v, rc, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");
-    return refuse_value(s, e, rc, err);
+    return refuse_value(s, e, &v, rc, err);
 }
 
 /* A failure shows in the buffer. */
@@ -459,11 +462,11 @@ static int put_outputs(const struct es_tally_plan *t, size_t i, const struct es_
         rc = put_output(t, i, json, v->is_parsed, out);
     if (rc == 0 || rc == -ENOMEM)
         return rc == 0 ? 0 : es_fail(err, rc, "tally");
-    char room[ES_CONVERSION_ROOM];
-    const char *conversion = *json.at == '"' ? es_number_conversion(fmt_json_body(json), room) : NULL;
-    return es_fail(err, ESDB_EINVALID, "position %llu: --%s gives no number that can be used%s%s",
-                   (unsigned long long)v->position, name, conversion ? "; to convert a text, add: | " : "",
-                   conversion ? conversion : "");
+    char room[ES_NOT_A_NUMBER_ROOM];
+    struct es_value refused;
+    es_value_of_json(json, &refused);
+    return es_fail(err, ESDB_EINVALID, "position %llu: --%s gives no number that can be used: %s",
+                   (unsigned long long)v->position, name, es_explain_not_a_number(&refused, NULL, room));
 }
 
 int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,

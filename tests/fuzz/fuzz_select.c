@@ -10,6 +10,7 @@
 #include "libcore/filter/filter.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/filter/native/predicate.h"
+#include "libcore/fold/not_a_number.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -76,6 +77,18 @@ static void judge(struct esdb_text match, struct esdb_text bytes) {
     es_filter_release(&f);
 }
 
+static void explain(struct esdb_text json) {
+    char room[ES_NOT_A_NUMBER_ROOM];
+    struct fmt_json_value scanned;
+    struct fmt_json_error wrong;
+    struct es_value v;
+
+    if (fmt_json_scan(json.at, json.len, &scanned, &wrong) != FMT_JSON_OK || scanned.len < json.len)
+        return;
+    es_value_of_json(json, &v);
+    es_explain_not_a_number(&v, NULL, room);
+}
+
 /* Whatever is a path in jq is the same path in an option. */
 static void parse_path(struct esdb_text text) {
     struct es_path in_jq, in_option;
@@ -112,6 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     es_predicate_close(p);
     judge(expr, bytes);
     parse_path(expr);
+    explain(bytes);
     free((char *)expr.at);
     free((char *)bytes.at);
     return 0;

@@ -84,7 +84,7 @@ END
     refused 'a statistic cannot be used with --count or --any; leave out --count, since the result includes the count' --sum .data.n --count
     refused '--count-by cannot be used with --count or --any; leave out --count, since the result includes the count' --count-by type --count
     refused '--count-by prints groups as json, csv or tsv: other formats, --fields and --jq cannot be used with it; use -o tsv for columns, or pipe the groups to jq' --count-by type --output data
-    refused 's: version 0: .data.n is not a number' --count-by type --sum .data.n
+    refused "s: version 0: .data.n is not a number: \"x\"; to convert it, give esdb-read the expression '.data.n | values | select(. != \"x\") | tonumber'" --count-by type --sum .data.n
     assert_equal "$status" 8
 }
 

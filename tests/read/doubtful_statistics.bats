@@ -122,7 +122,7 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
         answers '{"key1":"/a","count":2,"sum":12}' s --count-by "${form/@/.data.path} | values" --sum .data.ms
         answers '{"key1":"/a","count":2,"sum":12}' s --count-by '.data.path | values' --sum "${form/@/.data.ms}"
         run -8 esdb-read s --count-by "${form/@/.data.path}" --sum .data.ms
-        assert_output 'esdb-read: s: version 1: .data.ms is not a number'
+        assert_output "esdb-read: s: version 1: .data.ms is not a number: \"n/a\"; to convert it, give esdb-read the expression '.data.ms | values | select(. != \"n/a\") | tonumber'"
     done
 }
 

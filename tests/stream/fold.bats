@@ -451,7 +451,7 @@ put() {
     run esdb-fold --sum .version a
     assert_output 10
     run_split esdb-fold --sum .data.l a
-    assert_message 8 'esdb-fold: a: version 0 (position 0): .data.l is not a number'
+    assert_message 8 'esdb-fold: a: version 0 (position 0): .data.l is not a number: [{"p":1},{"p":2}]'
     run_split esdb-fold --skip-invalid --sum .data.l a
     assert_equal "$status" 8
     assert_equal "$output" 0
