@@ -85,7 +85,8 @@ static const struct cmd_tool tool = {
         "--count-by also takes category, second, minute, week (ISO 8601), month, year, a period like 5min\n"
         "or 6h, and several keys: day,type.\n"
         "Statistics such as --sum and --max can be repeated and combined, with or without --count-by.\n"
-        "Keys and statistics may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
+        "For a name with spaces or signs, leave out the first dot: --count-by 'data.Payment Kind'\n"
+        "Keys, statistics and --top-by may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
@@ -399,8 +400,8 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     }
     cmd_progress_end(&a->progress);
     const bool has_result = status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && merged);
-    if (a->ranks_events && has_result)
-        cmd_top_events_print();
+    if (a->ranks_events && has_result && (failed = cmd_top_events_print()) != 0)
+        status = failed;
     if (a->tally && has_result && (failed = cmd_count_by_print(a->tally)) != 0)
         status = failed;
     if (a->count_only)
@@ -411,6 +412,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(stored);
     cmd_count_by_end(a->tally);
+    cmd_top_events_end();
     return status != 0 ? status : failed;
 }
 

@@ -39,7 +39,7 @@ bool cmd_prints_groups(void) {
 
 void cmd_take_program_arguments(void) {
     struct cmd_given *first = cmd_command_line()->given;
-    bool has_program = cmd_prints_groups(); /* whose expressions count_by.c binds */
+    bool has_program = cmd_prints_groups() || cmd_was_given("top-by"); /* esdb-read binds these expressions itself */
 
     for (const struct cmd_given *g = first; g; g = g->next)
         if (g->row->id == ES_OPT_ARG || g->row->id == ES_OPT_ARGJSON)

@@ -63,7 +63,7 @@ void cmd_transform_begin(void) {
     struct esdb_error err = {0};
     int rc;
 
-    if (timeout_ms > 0 && !program && !cmd_prints_groups())
+    if (timeout_ms > 0 && !program && !cmd_prints_groups() && !cmd_was_given("top-by"))
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
     if (!program && cmd_output_is_raw())
         cmd_usage_error("-R needs --jq or --jq-file");

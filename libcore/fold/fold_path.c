@@ -4,11 +4,19 @@
 #include <stdio.h>
 
 #include "libcore/filter/parse.h"
+#include "libcore/filter/syntax/lexer.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/not_a_number.h"
 
 bool es_is_lone_dash(const struct es_value *v) {
     return v->kind == ES_STRING && v->stored && fmt_text_is(v->text, "\"-\"");
+}
+
+bool es_selects_events(struct esdb_text expression) {
+    for (struct es_jq_words w = {.rest = expression}; es_jq_words_next(&w);)
+        if (es_jq_word_is_among(w.word, "select if capture match scan"))
+            return true;
+    return false;
 }
 
 void es_warn_of_no_values(const char *option, struct esdb_text program) {

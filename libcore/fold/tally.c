@@ -11,7 +11,6 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
-#include "libcore/filter/syntax/lexer.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
 #include "libcore/fold/tally_values.h"
@@ -434,14 +433,6 @@ static bool sort_groups(esdb_tally *t) {
     return es_sort(t->group, t->count, sizeof *t->group, t->is_ranked ? largest_first : order, t);
 }
 
-/* A statistic with a condition or a regular expression of its own, such as the bytes of failed requests, has no value on a quiet day. */
-static bool selects_events(const struct es_tally_statistic *s) {
-    for (struct es_jq_words w = {.rest = s->text}; s->is_expression && es_jq_words_next(&w);)
-        if (es_jq_word_is_among(w.word, "select if capture match scan"))
-            return true;
-    return false;
-}
-
 /* Sorts the groups and gives the warnings, before the first result. */
 static int finish(esdb_tally *t, struct esdb_error *err) {
     uint32_t n;
@@ -453,7 +444,7 @@ static int finish(esdb_tally *t, struct esdb_error *err) {
         return es_fail(err, -ENOMEM, "sorting the groups");
     es_tally_warn_of_doubts(&t->pool.doubts);
     for (size_t i = 0; i < t->plan.statistics; i++)
-        if (!t->has_value[i] && !selects_events(&t->plan.statistic[i]))
+        if (!t->has_value[i] && !(t->plan.statistic[i].is_expression && es_selects_events(t->plan.statistic[i].text)))
             es_warn_of_no_values(t->plan.statistic[i].aggregate->name, t->plan.statistic[i].text);
     return 0;
 }
