@@ -387,8 +387,10 @@ static bool must_warn_at_once(const struct es_filter *f) {
 
 enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
     enum es_verdict verdict = settle(f, ahead, e, &f->mixed_types);
-    if (verdict == ES_VERDICT_UNTIMED)
+    if (verdict == ES_VERDICT_UNTIMED) {
         es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
+        es_log_time_note_untimed(f->log_time, e);
+    }
     if (must_warn_at_once(f)) {
         const uint64_t logged_us = es_logged_us(e); /* looking into a doubt may read other events */
         es_filter_warn(f);

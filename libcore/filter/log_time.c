@@ -2,6 +2,7 @@
 #include "libcore/filter/log_time.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "format/checksum.h"
@@ -13,6 +14,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/pool.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/path.h"
 
@@ -28,7 +30,13 @@
 #define JUMP_US UINT64_C(86400000000) /* a day, which is more than a wrong time zone explains */
 #define TIMES_IN_TRACE_MAX 4u         /* a trace may repeat a date for each cause; more lines are a log of their own */
 
+#define UNTIMED_EXAMINED 1000u /* events without a time that are read again in each order of a date */
+
+#define ORDERS 3u
+static const char *const orders[ORDERS] = {"DMY", "MDY", "YMD"};
+
 enum doubt {
+    MISSING_ORDER,
     FOREIGN_ZONE,
     UNKNOWN_ZONE,
     AMBIGUOUS_TIME,
@@ -43,6 +51,7 @@ enum doubt {
 };
 
 struct source {
+    struct esdb_text text;    /* of the path */
     struct esdb_text program; /* in jq, which reads at least the value at the path */
     struct es_path path;
     const char *order; /* of the date; NULL: the text must show it */
@@ -65,21 +74,24 @@ struct es_log_time {
     _Atomic bool has_mixed_logs;
     _Atomic unsigned times_read;
     struct es_event_count unread_clocks;
+    unsigned untimed_examined;
+    const struct source *lacks_order; /* the first whose date an order would have made readable; NULL: none */
+    unsigned dates_in_order[ORDERS];  /* how many of its dates each order can read */
     bool has_warned[DOUBTS];
 };
 
 /* ---- writing and compiling ---- */
 
 static int parse_source(struct esdb_text text, struct source *out, struct esdb_error *err) {
-    static const char *const orders[] = {"DMY", "MDY", "YMD"};
     out->order = NULL;
-    for (size_t i = 0; i < sizeof orders / sizeof *orders && !out->order; i++) {
+    for (size_t i = 0; i < ORDERS && !out->order; i++) {
         struct esdb_text rest = text;
         if (fmt_text_skip(&rest, orders[i]) && fmt_text_skip(&rest, " ")) {
             out->order = orders[i];
             text = rest;
         }
     }
+    out->text = text;
     out->program = es_path_parse(text, &out->path, NULL) == 0 ? text : FMT_TEXT(".");
     int rc = es_path_parse_option(text, &out->path, err);
     if (rc == 0 && out->path.field == ES_FIELD_LOGGED_US)
@@ -354,6 +366,53 @@ void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *
         }
 }
 
+static void try_orders(struct es_log_time *t, const struct source *s, const struct esdb_event *e) {
+    struct es_offset_cache offsets = {0}; /* so that a trial raises no doubts */
+    char room[BEGINNING];
+    struct esdb_text text = text_at(&s->path, e, room);
+    uint64_t ignored;
+    if (text.len > BEGINNING)
+        text.len = BEGINNING;
+    if (!text.at || es_logged_is_found(es_logged_time(text, NULL, e->epoch_us, &offsets, &ignored)))
+        return;
+    for (size_t i = 0; i < ORDERS; i++)
+        if (es_logged_is_found(es_logged_time(text, orders[i], e->epoch_us, &offsets, &ignored))) {
+            t->lacks_order = s;
+            t->dates_in_order[i]++;
+        }
+}
+
+void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e) {
+    if (t->is_format_only || t->untimed_examined == UNTIMED_EXAMINED)
+        return;
+    t->untimed_examined++;
+    for (const struct source *s = t->sources; s < t->sources + t->count; s++)
+        if (!s->order && (!t->lacks_order || t->lacks_order == s))
+            try_orders(t, s, e);
+}
+
+/* Names the orders that can read the most dates. */
+static void warn_of_order(const struct es_log_time *t) {
+    const struct esdb_text path = t->lacks_order->text;
+    struct es_buffer choices = {0};
+    unsigned most = 0;
+    for (size_t i = 0; i < ORDERS; i++)
+        if (t->dates_in_order[i] > most)
+            most = t->dates_in_order[i];
+    for (size_t i = 0; i < ORDERS; i++) {
+        char value[ES_SHELL_WORD_ROOM];
+        if (t->dates_in_order[i] < most)
+            continue;
+        snprintf(value, sizeof value, "%s %.*s", orders[i], (int)path.len, path.at);
+        es_buffer_printf(&choices, "%s%s", choices.len > 0 ? " or " : "", ES_SHELL_WORD(value));
+    }
+    if (!choices.failed)
+        es_warn_once(ES_WARN_MISSING_TIME,
+                     "--log-time needs the order of day, month and year to read these dates; give it %.*s",
+                     (int)choices.len, choices.chars);
+    es_buffer_release(&choices);
+}
+
 static bool is_jump(uint64_t from_us, uint64_t to_us) {
     return (from_us < to_us ? to_us - from_us : from_us - to_us) > JUMP_US;
 }
@@ -429,6 +488,8 @@ static bool is_new(struct es_log_time *t, enum doubt d) {
 }
 
 void es_log_time_warn(struct es_log_time *t) {
+    if (t->lacks_order && is_new(t, MISSING_ORDER))
+        warn_of_order(t);
     if (t->offsets.foreign_zone && is_new(t, FOREIGN_ZONE))
         es_warn_once(ES_WARN_TIME_ZONE,
                      "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",

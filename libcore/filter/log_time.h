@@ -56,6 +56,9 @@ void es_log_time_watch(struct es_log_time *t, struct es_recent_times *recent, co
 /* Takes note of a line that has inherited its time. Only for the thread that warns. */
 void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e);
 
+/* Takes note of an event that was left out, in order to say if only the order of its date is missing. For the reader's thread. */
+void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e);
+
 /* Warns of each doubt about the times so far, once. It costs next to nothing if there is no new one. */
 void es_log_time_warn(struct es_log_time *t);
 

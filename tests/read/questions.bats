@@ -122,13 +122,15 @@ END
     finds 3 "${window[@]}" -v --grep Timeout
     finds '0 1 3' "${window[@]}" --log-time .epoch_us
     run -0 esdb-fold "${window[@]}" --count true
-    assert_line --index 0 2
-    assert_line --index 1 --partial 'left out 1 event '
+    assert_line --index 0 --partial 'needs the order'
+    assert_line --index 1 2
+    assert_line --index 2 --partial 'left out 1 event '
     for tool in esdb-read 'esdb-read --upcast' 'esdb-archive read' 'esdb-read --with-archive'; do
         [ "$tool" != 'esdb-archive read' ] || esdb-scavenge -q app --before tomorrow --no-require-snapshot --archive
         run -0 $tool "${window[@]}" --count
-        assert_line --index 0 2
-        assert_line --index 1 --partial 'left out 1 event without a readable time (first at position 1)'
+        assert_line --index 0 --partial 'needs the order'
+        assert_line --index 1 2
+        assert_line --index 2 --partial 'left out 1 event without a readable time (first at position 1)'
     done
 }
 
