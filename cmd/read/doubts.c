@@ -97,6 +97,15 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q) {
                 has_until ? "--until" : "--since");
 }
 
+static void hint_at_time_of_append(esdb *db, const struct esdb_query *q) {
+    const bool has_time = cmd_has("to") && q->until_us < UINT64_MAX && !cmd_has("since") && !cmd_has("until");
+
+    if (has_time && !cmd_has("with-archive") && is_before_first_event(db, q->until_us))
+        es_hint(
+            "--to is before the first event was appended; for the time in the log itself, use --since and --until with "
+            "--log-time .data, or a path such as .data.time");
+}
+
 /* The numbers could be versions of the only stream, and its versions differ from its positions. pos:N says what it means. */
 static void hint_at_versions(esdb *db, const struct esdb_query *q) {
     const char *from = is_number(cmd_text("from")) ? cmd_text("from") : "0";
@@ -140,6 +149,7 @@ void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bo
     if (!es_is_watched())
         return;
     hint_at_log_time(db, q);
+    hint_at_time_of_append(db, q);
     if (q->limit == 0) /* no result was wanted */
         return;
     hint_at_distinct();

@@ -34,10 +34,12 @@ static bool selects_event(esdb *db, const struct esdb_query *q) {
 }
 
 void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
-    if (!cmd_selects_only_midnight() || !es_wants_caution(ES_WARN_DOUBTFUL_ARGUMENT))
+    uint64_t midnight_us;
+    const char *option = cmd_option_selecting_only_midnight(&midnight_us);
+
+    if (!option || !es_wants_caution(ES_WARN_DOUBTFUL_ARGUMENT))
         return;
 
-    const uint64_t midnight_us = cmd_selection()->until_us;
     const time_t midnight = (time_t)(midnight_us / 1000000);
     const bool is_route = cmd_client_variable("ROUTE");
     char end[sizeof "2025-01-31T23:59:59.999999"];
@@ -49,9 +51,10 @@ void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
         es_parse_time(end, &end_us, NULL) != 0)
         return;
     rest.limit = 1;
-    cmd_change_times(&rest, midnight_us + 1, end_us);
+    cmd_change_times(&rest, option, midnight_us + 1, end_us);
     if (selects_event(db, &rest))
-        es_caution(ES_WARN_DOUBTFUL_ARGUMENT,
-                   "the range begins and ends at 00:00, so later events of that day are left out; %s%s includes them",
-                   is_route ? "until=" : "--until ", end);
+        es_caution(
+            ES_WARN_DOUBTFUL_ARGUMENT,
+            "the range begins and ends at 00:00, so later events of that day are left out; %s%s%s%s includes them",
+            is_route ? "" : "--", option, is_route ? "=" : " ", end);
 }

@@ -1,4 +1,4 @@
-/* excluded_day.h: --since D --until D selects one instant, although it reads like a whole day. */
+/* excluded_day.h: --since D --until D selects one instant, although it reads like a whole day. So does --from D --to D. */
 #ifndef CMD_SELECT_EXCLUDED_DAY_H
 #define CMD_SELECT_EXCLUDED_DAY_H
 

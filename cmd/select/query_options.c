@@ -2,6 +2,7 @@
 #include "cmd/select/query_options.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
@@ -84,24 +85,49 @@ static bool is_date(const char *text) {
     return strlen(text) == strlen("2025-01-31") && text[4] == '-' && text[7] == '-';
 }
 
-bool cmd_selects_only_midnight(void) {
-    return cmd_was_given("until") && chosen.q.since_us == chosen.q.until_us &&
-           (is_date(cmd_text("until")) || es_has_word("yesterday today tomorrow", cmd_text("until")));
+static bool names_day(const char *option) {
+    return cmd_was_given(option) &&
+           (is_date(cmd_text(option)) || es_has_word("yesterday today tomorrow", cmd_text(option)));
+}
+
+/* With --log-time, --since and --until are about another time than --from and --to. Otherwise they form one range. */
+static bool ends_where_it_begins(uint64_t end_us, uint64_t own_begin_us, uint64_t other_begin_us) {
+    return end_us == own_begin_us || (chosen.time_paths.len == 0 && end_us == other_begin_us);
+}
+
+const char *cmd_option_selecting_only_midnight(uint64_t *midnight_us) {
+    if (names_day("until") && ends_where_it_begins(chosen.q.until_us, chosen.q.since_us, chosen.from_us)) {
+        *midnight_us = chosen.q.until_us;
+        return "until";
+    }
+    if (names_day("to") && ends_where_it_begins(chosen.to_us, chosen.from_us, chosen.q.since_us)) {
+        *midnight_us = chosen.to_us;
+        return "to";
+    }
+    return NULL;
 }
 
 /* People read "until 2025-01-31" as including that day. */
-static void check_until(void) {
-    const char *text = cmd_was_given("until") ? cmd_text("until") : "";
-    const bool is_checked_later = cmd_selects_only_midnight() && cmd_find_option("with-archive"); /* excluded_day.h */
+static void check_end(const char *option) {
+    const char *text = cmd_was_given(option) ? cmd_text(option) : "";
+    const char *instant = cmd_option_selecting_only_midnight(&(uint64_t){0});
+    const bool is_checked_later =
+        instant && strcmp(instant, option) == 0 && cmd_find_option("with-archive"); /* excluded_day.h */
 
     if (is_date(text) && !is_checked_later)
-        es_hint("--until %s ends at 00:00, so that day is not included; %sT23:59:59.999999 includes it", text, text);
+        es_hint("--%s %s ends at 00:00, so that day is not included; %sT23:59:59.999999 includes it", option, text,
+                text);
 }
 
-void cmd_change_times(struct esdb_query *q, uint64_t since_us, uint64_t until_us) {
+void cmd_change_times(struct esdb_query *q, const char *option, uint64_t since_us, uint64_t until_us) {
     struct esdb_error err = {0};
 
-    cmd_check_argument(NULL, es_selection_change_times(&chosen, q, since_us, until_us, &err), &err);
+    if (strcmp(option, "until") == 0) {
+        cmd_check_argument(NULL, es_selection_change_times(&chosen, q, since_us, until_us, &err), &err);
+        return;
+    }
+    q->since_us = MAX(since_us, q->since_us);
+    q->until_us = chosen.time_paths.len > 0 ? until_us : MIN(until_us, chosen.q.until_us);
 }
 
 void cmd_select_counts_by_period(void) {
@@ -194,7 +220,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     }
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
-    check_until();
+    check_end("until");
+    check_end("to");
     if (q->select.at)
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)

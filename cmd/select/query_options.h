@@ -29,10 +29,10 @@ void cmd_select_counts_by_period(void);
 /* Returns what cmd_select() has made of --log-time, or NULL. It is never closed. */
 struct es_log_time *cmd_log_time(void);
 
-/* Returns whether --since and --until name the same day, without a time of day. */
-bool cmd_selects_only_midnight(void);
+/* Returns "until" or "to" if that option names a day at whose midnight its range also begins, and otherwise NULL. */
+const char *cmd_option_selecting_only_midnight(uint64_t *midnight_us);
 
-/* Changes a copy of the query of cmd_select(), as if --since and --until had these values. */
-void cmd_change_times(struct esdb_query *q, uint64_t since_us, uint64_t until_us);
+/* Replaces the range that this option ends, in a copy of the query of cmd_select(). */
+void cmd_change_times(struct esdb_query *q, const char *option, uint64_t since_us, uint64_t until_us);
 
 #endif
