@@ -114,7 +114,7 @@ struct answer {
     uint64_t end; /* of the store, for the progress; 0: none is shown */
     bool explains, explains_in_json;
     unsigned threads; /* 0: one per core */
-    uint64_t count, begin_us;
+    uint64_t count, last_position, begin_us;
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
 
@@ -268,6 +268,7 @@ static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_ar
 
     if (prepared.len == 0)
         prepared = es_cursor_prepared(stored, e);
+    a->last_position = e->position;
     if (a->count++ == 0 && !is_silent(a)) {
         cmd_progress_end(&a->progress);
         if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
@@ -404,6 +405,8 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         status = failed;
     if (a->tally && has_result && (failed = cmd_count_by_print(a->tally)) != 0)
         status = failed;
+    if (a->tally && status == 0)
+        cmd_hint_at_absent_keys(a->tally);
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
     if (a->explains)
@@ -506,6 +509,8 @@ int main(int argc, char **argv) {
         status = past ? past : missing;
     if (status == 0)
         cmd_hint_at_result(db, &q, a.count, !is_silent(&a));
+    if (status == 0 && a.count > 0 && a.count == q.limit)
+        cmd_hint_at_limit(db, &q, a.last_position);
     if (status == 0 && a.count == 0 && q.limit > 0)
         cmd_suggest_for_empty(db, &q);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */

@@ -4,12 +4,16 @@
 #include "cmd/options/arguments.h"
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
+#include "cmd/select/any_event.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/fold/tally.h"
 #include "libcore/ops/reader_checks.h"
 
 #define DAY_US UINT64_C(86400000000)
+
+static bool has_hinted_at_text;
 
 static bool is_number(const char *text) {
     return text && *text && !text[strspn(text, "0123456789")];
@@ -51,9 +55,50 @@ void cmd_hint_at_text_data(const struct esdb_event *e) {
 
     if (!cmd_has("count-by") || !names_member_of_data(cmd_text("count-by")) || !es_is_watched())
         return;
-    if (es_path_parse(FMT_TEXT(".data"), &path, NULL) == 0 && es_path_find(&path, e, &data) && data.kind == ES_STRING)
-        es_hint("the data of the first event is text, which has no members; to split it into fields, "
-                "add an option like --parse '<first> <rest>'");
+    if (es_path_parse(FMT_TEXT(".data"), &path, NULL) != 0 || !es_path_find(&path, e, &data) || data.kind != ES_STRING)
+        return;
+    es_hint("the data of the first event is text, which has no members; to split it into fields, "
+            "add an option like --parse '<first> <rest>'");
+    has_hinted_at_text = true;
+}
+
+void cmd_hint_at_absent_keys(const esdb_tally *t) {
+    if (!es_is_watched() || has_hinted_at_text)
+        return;
+    for (size_t i = 0; es_tally_key_text(t, i).at; i++) {
+        const struct esdb_text key = es_tally_key_text(t, i);
+
+        if (es_tally_key_is_absent(t, i))
+            es_hint("none of the counted events has a value for %.*s; print one of them to check the name of the field",
+                    (int)key.len, key.at);
+    }
+}
+
+static bool has_event_beyond(esdb *db, const struct esdb_query *q, uint64_t position) {
+    struct esdb_query rest = *q;
+
+    if (position == (q->flags & ESDB_REVERSE ? q->from_position : q->to_position))
+        return false;
+    if (q->flags & ESDB_REVERSE)
+        rest.to_position = position - 1;
+    else
+        rest.from_position = position + 1;
+    rest.limit = 1;
+    rest.step_max = 0;
+    return cmd_selects_any_event(db, &rest);
+}
+
+/* Statistics without keys get no hint: they have one row, so -n can only be meant for their events. */
+void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position) {
+    const bool counts = cmd_has("count") || cmd_has("count-by");
+    const bool may_mean_top = cmd_has("count-by") && !cmd_has("top");
+
+    if (!es_is_watched() || !cmd_has("limit") || !(counts || cmd_has("top")) || !has_event_beyond(db, q, last_position))
+        return;
+    es_hint("%s ended the read after %llu event%s, so the others were not %s; %s",
+            cmd_client_variable("ROUTE") ? "limit" : "-n", (unsigned long long)q->limit, q->limit == 1 ? "" : "s",
+            counts ? "counted" : "ranked",
+            may_mean_top ? ES_ADVICE("for the largest groups, use --top N instead") : "leave it out to include them");
 }
 
 /* Beside keys or other statistics, it is plain that a number is wanted. */

@@ -10,6 +10,12 @@ void cmd_warn_of_constant_statistics(void);
 /* Given the first event that --count-by counts, points out that its data is text if a key is a member of the data. */
 void cmd_hint_at_text_data(const struct esdb_event *e);
 
+/* Once all events are counted, points out the keys that none of them has. */
+void cmd_hint_at_absent_keys(const esdb_tally *t);
+
+/* After a read that reached its limit at this position, points out if a count or ranking lacks further events. */
+void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position);
+
 /* Gives the hints after a read that found `count` events, and printed them if it is a listing. */
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing);
 

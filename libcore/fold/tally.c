@@ -323,6 +323,21 @@ bool es_tally_result_may_be_long(const esdb_tally *t, size_t i) {
     return t->plan.statistic[i].aggregate == es_aggregate_find("last");
 }
 
+static bool is_null_part(const unsigned char *key, size_t i) {
+    char kind;
+    for (; i > 0; i--)
+        es_tally_next_part(&key, &kind);
+    const struct esdb_text part = es_tally_next_part(&key, &kind);
+    return kind == 'j' && fmt_text_is(part, "null");
+}
+
+bool es_tally_key_is_absent(const esdb_tally *t, size_t i) {
+    for (size_t n = 0; n < t->count; n++)
+        if (!is_null_part(t->keys.at + t->group[n].at, i))
+            return false;
+    return t->count > 0 && t->plan.part[i].kind == ES_PART_PATH;
+}
+
 static double number(struct esdb_text json, char kind) {
     char text[64];
     snprintf(text, sizeof text, "%.*s", (int)(json.len < sizeof text ? json.len : sizeof text - 1), json.at);

@@ -54,6 +54,9 @@ int es_tally_open_with_jq(const struct es_tally_request *r, esdb_tally **out, st
 /* Returns a part of the key as it was given, which the tally owns. It is absent after the last part. */
 struct esdb_text es_tally_key_text(const esdb_tally *t, size_t i);
 
+/* Returns whether a part of the key is a path at which none of the counted events, of which there are some, has a value. */
+bool es_tally_key_is_absent(const esdb_tally *t, size_t i);
+
 /* Writes the paths and expressions of the keys and statistics, which the tally owns, and returns their number. */
 size_t es_tally_programs(const esdb_tally *t, struct esdb_text *out);
 
