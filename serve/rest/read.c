@@ -204,11 +204,16 @@ static void read_here(struct http_request *r) {
         sv_work(r, open_cursor);
 }
 
+static bool has_equal_bounds(const struct http_request *r, const char *lower, const char *upper) {
+    const char *first = sv_parameter(r, lower), *last = sv_parameter(r, upper);
+
+    return first && last && strcmp(first, last) == 0 && es_parse_position(last, &(uint64_t){0}, NULL) != 0;
+}
+
 /* Only the tool checks whether a range from a day to the same day leaves events out. */
 static bool may_exclude_day(const struct http_request *r) {
-    const char *since = sv_parameter(r, "since"), *until = sv_parameter(r, "until");
-
-    return r->audience.is_strict && since && until && strcmp(since, until) == 0;
+    return r->audience.is_strict && (has_equal_bounds(r, "since", "until") || has_equal_bounds(r, "from", "to") ||
+                                     has_equal_bounds(r, "since", "to") || has_equal_bounds(r, "from", "until"));
 }
 
 static void begin(struct http_request *r) {

@@ -146,3 +146,9 @@ amounts() {
     assert_silent at_terminal esdb-read bank --count -r -n 2
     assert_silent at_terminal esdb-fold bank --reduce '$event.data as $event | $event.n'
 }
+
+@test "a strict request doubts a range from a day to the same day" {
+    bank
+    start_server
+    says 0 'to=2024-03-05T23:59:59.999999 includes' curl -si "$URL/streams/bank?from=2024-03-05&to=2024-03-05&strict"
+}
