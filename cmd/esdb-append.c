@@ -32,7 +32,7 @@ static const struct cmd_tool tool = {
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
                 "# Append only if the stream is at version 4\n"
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
-                "# Append only if nobody has booked this seat, in any order\n"
+                "# Append only if no order has booked this seat\n"
                 "[ \"$(esdb-read 'order-*' --tag seat:12a --count --seen s)\" = 0 ] &&\n"
                 "    esdb-append --seen s -t Booked --tag seat:12a --no-data order-7\n"
                 "# Import arbitrary JSON\n"
