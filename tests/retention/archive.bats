@@ -97,7 +97,7 @@ nothing_half() {
     scavenge --before-version 1 a
     exec 7<store/archive
     flock 7
-    esdb-scavenge --archive --no-require-snapshot -q --before-version 2 a 3>&- 7<&- &
+    ESDB_TIMEOUT=2min esdb-scavenge --archive --no-require-snapshot -q --before-version 2 a 3>&- 7<&- &
     waits() { readlink "/proc/$!/fd/"* | grep -q '/archive$' && grep -q '^State:.S' "/proc/$!/status"; }
     wait_for 60 waits
     flock -u 7
