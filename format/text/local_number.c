@@ -88,6 +88,36 @@ bool fmt_is_any_local_number(struct esdb_text text) {
     return fmt_is_local_number(text, ',') || fmt_is_local_number(text, '.');
 }
 
+/* Removes the first of the words that is at either end of the text, and returns it; NULL: none is. */
+static const char *strip_one(struct esdb_text *text, const char *const *words) {
+    for (; *words; words++) {
+        if (fmt_text_skip(text, *words))
+            break;
+        if (fmt_text_ends(*text, *words)) {
+            text->len -= strlen(*words);
+            break;
+        }
+    }
+    return *words;
+}
+
+const char *fmt_strip_currency(struct esdb_text *amount) {
+    static const char *const spaces[] = {" ", NO_BREAK_SPACE, NARROW_NO_BREAK_SPACE, NULL};
+    static const char *const currencies[] = {"R$",  "US$", "$",   "€",   "£",   "¥",   "₹",   "₩",   "₽", "₺",
+                                             "kr",  "zł",  "Kč",  "AUD", "BRL", "CAD", "CHF", "CNY", "CZK", "DKK",
+                                             "EUR", "GBP", "HUF", "INR", "JPY", "NOK", "PLN", "SEK", "USD", NULL};
+    struct esdb_text rest = *amount;
+
+    skip_sign(&rest);
+    const char *currency = strip_one(&rest, currencies);
+
+    if (currency) {
+        strip_one(&rest, spaces);
+        *amount = rest;
+    }
+    return currency;
+}
+
 size_t fmt_local_number_to_json(struct esdb_text number, char mark, char *out) {
     size_t len = 0;
 

@@ -23,27 +23,11 @@ static bool is_date(struct esdb_text cell) {
     return months <= 1 && (s.at == s.end || fmt_is_digit(next(&s)));
 }
 
-/* Removes any of the words from both ends of the text, and returns whether there was one. */
-static bool strip(struct esdb_text *text, const char *const *words) {
-    size_t len = text->len;
-
-    for (; *words; words++) {
-        fmt_text_skip(text, *words);
-        if (fmt_text_ends(*text, *words))
-            text->len -= strlen(*words);
-    }
-    return text->len < len;
-}
-
 static bool is_amount(struct esdb_text cell) {
-    static const char *const padding[] = {"(", ")", "-", "+", " ", "\xc2\xa0", "\xe2\x80\xaf", NULL};
-    static const char *const currencies[] = {"R$", "$",   "€",   "£",   "¥",   "₹",   "zł", "Kč",
-                                             "kr", "Fr.", "USD", "EUR", "GBP", "CHF", NULL};
-
-    strip(&cell, padding);
-    if (!strip(&cell, currencies))
+    if (fmt_text_ends(cell, ")") && fmt_text_skip(&cell, "(")) /* an accountant's minus */
+        cell.len--;
+    if (!fmt_strip_currency(&cell))
         return false;
-    strip(&cell, padding);
     bool is_year =
         cell.len == 4 && (fmt_text_begins(cell, "19") || fmt_text_begins(cell, "20")) && fmt_is_digit(cell.at[2]);
 

@@ -55,8 +55,8 @@ static bool begins_event(const struct es_ingest *g, const char *line, uint64_t c
     return *first == '{' || *first == ES_RECORD_SEPARATOR || *first == FMT_BOM[0];
 }
 
-/* The scanner takes the lines after a truncated event for its continuation,
- * and so fails in an event that may be whole. The error is then moved back to the end of the truncated one, and true is returned. */
+/* The scanner takes the lines after a truncated event for its continuation, and so fails in an event that may be whole.
+ * The error is then moved back to the end of the truncated one, and true is returned. */
 static bool find_truncation(struct es_ingest *g, size_t begin, struct es_text_place start) {
     const struct es_input *in = &g->in;
     bool spans_lines = false, is_truncated = false;

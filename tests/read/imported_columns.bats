@@ -105,6 +105,7 @@ amounts() {
     says 0 '"sum":1242.7}' follow_recipe dollars '$1,250' '-$7.80'
     says 0 '"sum":1242.7}' follow_recipe euros $'-7,80\302\240€' '1.250,00 €'
     says 0 '"sum":1242.7}' follow_recipe francs "CHF 1'250.00" 'CHF -7.80'
+    says 0 '"sum":1250.5}' follow_recipe curly $'1\342\200\231250.00 CHF'
     says 8 'left out 1 event' follow_recipe mixed '$1.00' '£2.00'
     says 0 '"sum":1263.3}' follow_recipe unclear '5 €' '7,80 €' '1.250 €'
 }
