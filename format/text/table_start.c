@@ -300,7 +300,7 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
     out->is_regular = s.count > 1 && agreeing(&s, 0, k) == s.count;
     out->header = header > 0 ? s.rows[header].at : NULL;
     out->is_title_pending = !is_complete && may_have_titles(&s);
-    if (is_complete && header > 0)
+    if (header > 0)
         out->separator_below_title = separator_below_titles(&s, header);
     return is_complete || (header + 1 < s.count && !out->rival);
 }

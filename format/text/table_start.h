@@ -19,7 +19,7 @@ struct fmt_table_start {
     bool has_bare_cr;           /* the first row contains a CR that is neither quoted nor before a line feed */
     const char *header;         /* a later row that looks like the header, below a title; NULL: none */
     char separator_below_title; /* of the table that begins at `header`; '\0': there is no clear title */
-    bool is_title_pending;      /* it takes more rows to know whether there is a clear title */
+    bool is_title_pending;      /* more rows may change whether there is a clear title */
 };
 
 /* Examines as many rows as there are, up to 20. The text begins with a row that is not empty. `is_all`: nothing follows it.

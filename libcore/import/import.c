@@ -21,6 +21,7 @@
 
 #define BUSY_MS 10          /* delay until the program learns of a failure in the other thread */
 #define UNCONFIRMED_MS 2000 /* a pipe that has not caught up with earlier runs by then may be another input */
+#define TITLE_MS 5000       /* lines of one cell that are still alone by then are a table of one column, not a title */
 
 struct esdb_import {
     struct esdb_import_options o;
@@ -32,6 +33,7 @@ struct esdb_import {
     bool has_text; /* the NUL bytes at the beginning, if any, have ended */
     uint64_t
         notice_ms; /* when to say that skipped input is not confirmed; 0: none was skipped, UINT64_MAX: it was said */
+    uint64_t title_end_ms; /* of the wait for the rows below a possible title; 0: it has not begun */
     struct es_resume resume;
     bool syncs_standard_input;
     uint64_t durable_bytes;     /* of standard input */
@@ -255,6 +257,32 @@ static bool pass_open_end(struct esdb_import *i) {
     return true;
 }
 
+static bool awaits_rows_below_title(const struct esdb_import *i) {
+    return i->rc == 0 && !i->o.atomic && i->framer.ingest.title == ES_TITLE_AWAITS_ROWS;
+}
+
+/* Lets the rows at hand decide whether there is a title. */
+static void end_wait_for_rows(struct esdb_import *i) {
+    i->framer.ingest.title = ES_TITLE_CANNOT_WAIT;
+    i->framer.ingest.scanned = 0;
+    take(i, true);
+}
+
+/* The rows of a slow table must become durable, even if they look like a title. Returns how many milliseconds they may still wait;
+ * -1: none are waiting. */
+static int limit_wait_for_rows(struct esdb_import *i) {
+    if (!awaits_rows_below_title(i))
+        return -1;
+    uint64_t now = es_monotonic_ms();
+
+    if (i->title_end_ms == 0)
+        i->title_end_ms = now + TITLE_MS;
+    if (now < i->title_end_ms)
+        return (int)(i->title_end_ms - now);
+    end_wait_for_rows(i);
+    return -1;
+}
+
 char *esdb_import_room(struct esdb_import *i, size_t *room) {
     char *at = es_input_room(&i->framer.ingest.in, room);
 
@@ -288,6 +316,7 @@ int esdb_import_pause(struct esdb_import *i, int *wait_ms) {
     if (!i->looked && i->passed)
         take(i, true);
     i->looked = true;
+    left = limit_wait_for_rows(i);
     if (i->rc == 0 && left_ms(i) == 0)
         submit(i, false);
     rc = es_pipeline_pause(i->pipeline, &busy);
@@ -295,7 +324,8 @@ int esdb_import_pause(struct esdb_import *i, int *wait_ms) {
         i->rc = rc;
     if (i->rc != 0)
         return i->rc;
-    left = i->passed ? left_ms(i) : warn_of_unconfirmed(i);
+    if (left < 0)
+        left = i->passed ? left_ms(i) : warn_of_unconfirmed(i);
     *wait_ms = busy && (left < 0 || left > BUSY_MS) ? BUSY_MS : left;
     return 0;
 }
@@ -599,6 +629,8 @@ int esdb_import_close(struct esdb_import *i, struct esdb_import_result *out, str
     struct esdb_import_result result;
     int rc;
 
+    if (awaits_rows_below_title(i))
+        end_wait_for_rows(i);
     if (i->rc == 0 && is_rest_due(i))
         submit(i, false);
     rc = es_pipeline_close(i->pipeline, &result, err);

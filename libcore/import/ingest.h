@@ -57,6 +57,7 @@ struct es_ingest {
     uint64_t used_maps; /* bit N: map N has found its member in one of them */
     struct es_mapping mapping;
     struct es_rows rows;
+    enum { ES_TITLE_UNDOUBTED, ES_TITLE_AWAITS_ROWS, ES_TITLE_CANNOT_WAIT } title;
     bool may_grow;           /* a later run may continue this input */
     struct es_buffer own;    /* that object without white space, if it had any */
     struct esdb_text mapped; /* the last object or row that was converted */

@@ -146,8 +146,11 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place *plac
             is_tsv ? "--tsv" : "--csv", line_of(g, p.at));
     if (start.has_bare_cr)
         return es_ingest_bad(g, p.at, ENDS_WITH_CR);
-    if (may_skip_title && start.is_title_pending)
+    if (may_skip_title && start.is_title_pending && g->title != ES_TITLE_CANNOT_WAIT) {
+        g->title = ES_TITLE_AWAITS_ROWS;
         return ES_INGEST_MORE;
+    }
+    g->title = ES_TITLE_UNDOUBTED;
     if (may_skip_title && start.separator_below_title)
         return skip_title(g, place, &start);
     if (start.header && !g->dialect.header_line && !g->dialect.is_exact)

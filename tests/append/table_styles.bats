@@ -81,6 +81,21 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     gives '{"a":"x;y","b":"z"} {"a":"1;2","b":"w"}' 'a,b\nx;y,z\n1;2,w\n'
 }
 
+@test "rows that might be a title are stored although their pipe stays open, or the import is stopped" {
+    has_two() { [ "$(esdb-read "$1" --count 2>/dev/null)" = 2 ]; }
+    mkfifo pipe
+    exec 7<>pipe
+    for stream in open stopped titled; do
+        esdb-append -q --csv -t T "$stream" <pipe 3>&- 7>&- &
+        if [ "$stream" = titled ]; then printf 'Stock\na;n\nx;1\ny;2\n'; else printf 'name\ntea\nrice\n'; fi >&7
+        wait_for 60 was_read pipe
+        [ "$stream" != open ] || wait_for 60 has_two open
+        kill "$!"
+        wait "$!" || true
+        has_two "$stream"
+    done
+}
+
 @test "CR ends lines only where that is clear" {
     gives '{"a":"x\"\r","n":2}' 'k;v\ra;n\r"x\\"\r";2\r' --header-line 2 --quotes backslash
     gives '{"a":1,"b":"x\ry"}' 'sep=:\ra:b\r1:"x\ry"\r'
