@@ -11,7 +11,7 @@
 #include "libcore/filter/syntax/lexer.h"
 
 #define SHOWN_MAX 40u /* bytes of a value; a longer one is no amount */
-#define RECIPE_ROOM 160
+#define RECIPE_ROOM 192
 
 /* ---- advice ---- */
 
@@ -59,7 +59,8 @@ static void put_currency_recipe(struct es_buffer *b, const struct es_path *path,
                                 bool fits_comma) {
     char filter[RECIPE_ROOM];
     snprintf(filter, sizeof filter,
-             "numbers, (strings | select(. != \"\") | gsub(\"[%s+\\\\s\\u0027\\u2019]\"; \"\") | %s | tonumber)",
+             "numbers, (strings | select(. != \"\") | gsub(\"[%s+)\\\\s\\u0027\\u2019]\"; \"\") | "
+             "sub(\"[(\\u2212]\"; \"-\") | %s | tonumber)",
              currency, filter_for_marks(fits_point, fits_comma));
     put_recipe(b, path, filter);
     if (fits_point && fits_comma)

@@ -57,6 +57,7 @@ hints() {
     says 2 "write 'data.Payment Kind'" esdb-read bank --count-by '.data.Payment Kind'
     says 8 'write data.content-type' esdb-read bank --count-by .data.content-type
     says 2 'in quotes' esdb-read bank --sum 'data.n * 2'
+    says 2 'read as jq' esdb-read bank --sum data.n/data.n
     says 2 'cannot compute' esdb-fold bank --sum .data.n/1000
     says 2 'cannot compute' esdb-read bank --log-time '.data.t | todate' --count-by day
 }
@@ -106,6 +107,7 @@ amounts() {
     says 0 '"sum":1242.7}' follow_recipe euros $'-7,80\302\240€' '1.250,00 €'
     says 0 '"sum":1242.7}' follow_recipe francs "CHF 1'250.00" 'CHF -7.80'
     says 0 '"sum":1250.5}' follow_recipe curly $'1\342\200\231250.00 CHF'
+    says 0 '"sum":1.5}' follow_recipe accounts '($3)' '$5.00' '−$1.00'
     says 8 'left out 1 event' follow_recipe mixed '$1.00' '£2.00'
     says 0 '"sum":1263.3}' follow_recipe unclear '5 €' '7,80 €' '1.250 €'
 }

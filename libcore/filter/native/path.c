@@ -97,7 +97,8 @@ int es_path_parse_members(struct esdb_text text, size_t offset, enum es_field fi
 
 /* A hyphen or slash between words is part of a name, as in user-agent and km/h. */
 static bool begins_with_operator(struct esdb_text text) {
-    static const char *const operators[] = {"|", ",", "*", "+", "<", ">", "=", "//", " / ", " - ", "/.", "-.", " ."};
+    static const char *const operators[] = {"|",  ",",   "*",   "+",  "<",  ">",  "=",
+                                            "//", " / ", " - ", "/.", "-.", " .", "/data."};
     for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
         if (fmt_text_begins(text, operators[i]))
             return true;
