@@ -133,6 +133,7 @@ static int import_text(struct cmd_file_importer *i, struct cmd_log_reader *reade
     feed(import, reader);
     bool has_stopped = es_import_has_stopped(import), has_cut_line = es_import_has_cut_line(import);
 
+    i->is_unreadable = es_import_is_unreadable(import);
     rc = esdb_import_close(import, &result, err);
     /* If a frame has failed as well, the next one expects a progress record that does not exist, and fails too. */
     i->is_ahead = rc != 0 && !(has_stopped && rc == ESDB_EINVALID);
@@ -188,6 +189,7 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
              err.text);
     fail(i, rc, &named);
     if (rc == ESDB_EINVALID && !i->options.skip_bad && !i->options.atomic)
-        cmd_message("the import stops here, and so will the next one; --on-error=skip goes past what is invalid");
+        cmd_message("the import stops here, and so will the next one; --on-error=skip %s",
+                    i->is_unreadable ? "leaves the rest of this file out" : "goes past what is invalid");
     return false;
 }

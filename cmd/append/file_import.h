@@ -15,8 +15,9 @@ struct cmd_file_importer {
     uint64_t reported_maps;          /* each file is an import of its own, which would repeat these warnings */
     const char *path;                /* of the file being imported */
     struct es_buffer refused_series; /* uint64_t: the logs whose streams have refused their events in this run */
-    bool must_reload; /* after such a refusal, or an unnoticed edit: the run can go on with the stored records */
-    bool is_ahead;    /* after a failure: the records claim more than the store has, and must not be saved */
+    bool must_reload;   /* after such a refusal, or an unnoticed edit: the run can go on with the stored records */
+    bool is_ahead;      /* after a failure: the records claim more than the store has, and must not be saved */
+    bool is_unreadable; /* skipping would not get past the fault in the last file */
 };
 
 void cmd_file_importer_init(struct cmd_file_importer *i, const struct cmd_append *a, esdb *db);

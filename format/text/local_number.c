@@ -108,6 +108,8 @@ const char *fmt_strip_currency(struct esdb_text *amount) {
                                              "EUR", "GBP", "HUF", "INR", "JPY", "NOK", "PLN", "SEK", "USD", NULL};
     struct esdb_text rest = *amount;
 
+    if (fmt_text_ends(rest, ")") && fmt_text_skip(&rest, "("))
+        rest.len--;
     skip_sign(&rest);
     const char *currency = strip_one(&rest, currencies);
 
@@ -116,6 +118,15 @@ const char *fmt_strip_currency(struct esdb_text *amount) {
         *amount = rest;
     }
     return currency;
+}
+
+static bool is_year(struct esdb_text rest) {
+    return (fmt_text_skip(&rest, "19") || fmt_text_skip(&rest, "20")) && skip_digits(&rest) == 2 && rest.len == 0;
+}
+
+bool fmt_is_amount(struct esdb_text text) {
+    fmt_strip_currency(&text);
+    return !is_year(text) && fmt_is_any_local_number(text);
 }
 
 size_t fmt_local_number_to_json(struct esdb_text number, char mark, char *out) {

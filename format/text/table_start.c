@@ -16,6 +16,7 @@ struct shape {
     size_t width; /* without the empty fields at its end */
     bool has_figure;
     bool has_number; /* in the style of any country */
+    bool has_amount; /* the same, with or without a currency, but not a year */
     bool is_spaced;  /* each separator is followed by a space, like a comma in a sentence */
     bool is_decimal; /* each is between digits */
 };
@@ -70,6 +71,7 @@ static void add_field(struct shape *s, const char *at, const char *end) {
         s->width = s->fields;
     s->has_figure |= fmt_is_figure(field);
     s->has_number |= fmt_is_any_local_number(bare);
+    s->has_amount |= fmt_is_amount(bare);
 }
 
 /* Returns the quote that closes the one at `open`, or `open` if that is an ordinary character. NULL: not known yet. */
@@ -143,6 +145,15 @@ static bool is_decimal_comma(const struct sample *s, size_t k) {
         if (!s->rows[i].with[k].is_decimal)
             return false;
     return s->separators[k] == ',' && s->rows[0].with[k].is_spaced;
+}
+
+static bool has_only_decimal_commas(const struct sample *s) {
+    const char *comma = strchr(s->separators, ',');
+
+    for (size_t i = 0; comma && i < s->count; i++)
+        if (!s->rows[i].with[comma - s->separators].is_decimal)
+            return false;
+    return comma != NULL;
 }
 
 /* Returns how well a separator fits; 0: the first row lacks it. */
@@ -244,13 +255,14 @@ static size_t count_titles(const struct sample *s, size_t k) {
         if (titles == TITLES_MAX || (titles > 0 && row->has_number)) /* rather a table of one column */
             return 0;
     }
-    if (titles < s->count && s->rows[titles].with[k].has_figure)
+    if (titles < s->count && (s->rows[titles].with[k].has_figure || s->rows[titles].with[k].has_amount))
         return 0;
     if (titles + 1 >= s->count)
         return titles;
     const struct shape *header = &s->rows[titles].with[k], *below = &s->rows[titles + 1].with[k];
+    bool is_data = below->has_figure || below->has_number || below->has_amount;
 
-    return below->fields == header->fields && (below->has_figure || below->has_number) ? titles : 0;
+    return below->fields == header->fields && is_data ? titles : 0;
 }
 
 static bool may_have_titles(const struct sample *s) {
@@ -298,6 +310,7 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
     out->separator = separators[k];
     out->has_columns = s.rows[0].with[k].fields > 1;
     out->is_regular = s.count > 1 && agreeing(&s, 0, k) == s.count;
+    out->has_only_decimal_commas = has_only_decimal_commas(&s);
     out->header = header > 0 ? s.rows[header].at : NULL;
     out->is_title_pending = !is_complete && may_have_titles(&s);
     if (header > 0)

@@ -9,17 +9,19 @@
 
 #include "libcore/esdb/text.h"
 
-#define FMT_SEPARATORS ",;\t|"
+#define FMT_SEPARATORS_BUT_COMMA ";\t|"
+#define FMT_SEPARATORS "," FMT_SEPARATORS_BUT_COMMA
 
 struct fmt_table_start {
-    char separator;             /* the first of `separators`, if the header contains none of them */
-    char rival;                 /* fits the rows as well as `separator`; '\0': none does */
-    bool has_columns;           /* the first row contains the separator */
-    bool is_regular;            /* there are several rows, and all have the same number of fields */
-    bool has_bare_cr;           /* the first row contains a CR that is neither quoted nor before a line feed */
-    const char *header;         /* a later row that looks like the header, below a title; NULL: none */
-    char separator_below_title; /* of the table that begins at `header`; '\0': there is no clear title */
-    bool is_title_pending;      /* more rows may change whether there is a clear title */
+    char separator;               /* the first of `separators`, if the header contains none of them */
+    char rival;                   /* fits the rows as well as `separator`; '\0': none does */
+    bool has_columns;             /* the first row contains the separator */
+    bool is_regular;              /* there are several rows, and all have the same number of fields */
+    bool has_bare_cr;             /* the first row contains a CR that is neither quoted nor before a line feed */
+    bool has_only_decimal_commas; /* the comma is among the separators, but each one is between digits */
+    const char *header;           /* a later row that looks like the header, below a title; NULL: none */
+    char separator_below_title;   /* of the table that begins at `header`; '\0': there is no clear title */
+    bool is_title_pending;        /* more rows may change whether there is a clear title */
 };
 
 /* Examines as many rows as there are, up to 20. The text begins with a row that is not empty. `is_all`: nothing follows it.

@@ -3,6 +3,7 @@
 
 #include "format/text/compare.h"
 #include "format/text/local_number.h"
+#include "libcore/base/number.h"
 #include "libcore/base/time_scan.h"
 
 /* A date has three fields, which a clock may follow, or only two of which one is the name of a month. */
@@ -23,21 +24,12 @@ static bool is_date(struct esdb_text cell) {
     return months <= 1 && (s.at == s.end || fmt_is_digit(next(&s)));
 }
 
-static bool is_amount(struct esdb_text cell) {
-    if (fmt_text_ends(cell, ")") && fmt_text_skip(&cell, "(")) /* an accountant's minus */
-        cell.len--;
-    if (!fmt_strip_currency(&cell))
-        return false;
-    bool is_year =
-        cell.len == 4 && (fmt_text_begins(cell, "19") || fmt_text_begins(cell, "20")) && fmt_is_digit(cell.at[2]);
-
-    return !is_year && fmt_is_any_local_number(cell); /* "EUR 2024" rather names a column of amounts */
-}
-
 enum es_cell_form es_cell_form_of(struct esdb_text cell) {
     if (cell.len == 0)
         return ES_CELL_OTHER;
     if (is_date(cell))
         return ES_CELL_DATE;
-    return is_amount(cell) ? ES_CELL_AMOUNT : ES_CELL_OTHER;
+    if (!fmt_is_amount(cell) || es_digits_parse(cell, &(uint64_t){0}))
+        return ES_CELL_OTHER;
+    return fmt_strip_currency(&cell) ? ES_CELL_MONEY : ES_CELL_NUMBER;
 }

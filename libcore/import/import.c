@@ -582,6 +582,10 @@ bool es_import_has_stopped(esdb_import *i) {
     return i->framer.has_stopped;
 }
 
+bool es_import_is_unreadable(const esdb_import *i) {
+    return i->framer.ingest.bad.final;
+}
+
 bool es_import_has_cut_line(const esdb_import *i) {
     return i->has_cut_line;
 }

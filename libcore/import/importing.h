@@ -69,6 +69,9 @@ void es_import_end_file(esdb_import *i, bool is_complete);
 /* Returns whether the import has ended at something that is invalid, and has appended what came before that. */
 bool es_import_has_stopped(esdb_import *i);
 
+/* Returns whether nothing after that invalid input could be read even by skipping, as in a table without a usable header. */
+bool es_import_is_unreadable(const esdb_import *i);
+
 /* Returns whether a line that an earlier import took without its end has turned out to go on. That was reported. */
 bool es_import_has_cut_line(const esdb_import *i);
 

@@ -112,6 +112,13 @@ static bool begins_like_json(struct place p) {
     return at > first && at < p.end && *at == '"';
 }
 
+static enum es_ingest_result refuse_cr(struct es_ingest *g, const char *at) {
+    es_ingest_bad(g, at, ENDS_WITH_CR);
+    if (g->file && g->may_grow && !g->dialect.has_loose_quotes)
+        advise(g, "if the files never grow, --finished reads them as they are");
+    return ES_INGEST_BAD;
+}
+
 /* Advances to the header below a clear title. */
 static enum es_ingest_result skip_title(struct es_ingest *g, struct place *p, const struct fmt_table_start *start) {
     g->rows.separator = start->separator_below_title;
@@ -145,7 +152,7 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place *plac
             g, p.at, "this looks like JSON, not a table: omit %s; if it is a header, use --header-line %" PRIu64,
             is_tsv ? "--tsv" : "--csv", line_of(g, p.at));
     if (start.has_bare_cr)
-        return es_ingest_bad(g, p.at, ENDS_WITH_CR);
+        return refuse_cr(g, p.at);
     if (may_skip_title && start.is_title_pending && g->title != ES_TITLE_CANNOT_WAIT) {
         g->title = ES_TITLE_AWAITS_ROWS;
         return ES_INGEST_MORE;
@@ -153,6 +160,9 @@ static enum es_ingest_result check_start(struct es_ingest *g, struct place *plac
     g->title = ES_TITLE_UNDOUBTED;
     if (may_skip_title && start.separator_below_title)
         return skip_title(g, place, &start);
+    if (!only[0] && g->dialect.decimal_mark == ',' && start.has_only_decimal_commas &&
+        !examine(g, p, FMT_SEPARATORS_BUT_COMMA, &start))
+        return ES_INGEST_MORE;
     if (start.header && !g->dialect.header_line && !g->dialect.is_exact)
         return es_ingest_bad(g, p.at,
                              "this looks like a title, and line %" PRIu64 " like the header: if so, use --header-line "
@@ -367,7 +377,7 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g) {
     /* The input of a file that may still grow does not end, so such a header would wait for ever. */
     if (answer == ES_INGEST_MORE && g->file && g->may_grow && len > 1 && memchr(p.end - len, '\r', len - 1) &&
         !memchr(p.end - len, '\n', len))
-        answer = es_ingest_bad(g, p.end - len, ENDS_WITH_CR);
+        answer = refuse_cr(g, p.end - len);
 
     g->scanned = answer == ES_INGEST_MORE ? len : 0;
     if (answer == ES_INGEST_EVENT)

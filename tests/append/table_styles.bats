@@ -51,6 +51,9 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     gives '{"a":7.80,"b":-0.5,"c":1.5E+10,"d":1200000000,"e":true,"f":"1,5"}' \
         'a;b;c;d;e;f\n+7,80;−0,5;1,5E+10;1.200.000.000;true;1,5\n' --decimal-mark , --text f
     gives '{"a":1.5,"b":"1,5"}' 'a;b\n1,5;"1,5"\n' --decimal-mark , --exact
+    gives '{"n":7.80} {"n":1.2}' 'n\n7,80\n1,2\n' --decimal-mark ,
+    gives '{"column1":7.80} {"column1":1.2}' '7,80\n1,2\n' --decimal-mark , --header-line 0
+    gives '{"a":7,"b":80}' 'a,b\n7,80\n' --decimal-mark ,
     for text in 1.23,4 1234.567 '1.234 567' 0.250 01,5 '1,' ,5 - 1e 12e3456 '7,80 €' 3.14; do
         import "a;b\n$text;1\n" --decimal-mark ,
         assert_equal "$DATA" "{\"a\":\"$text\",\"b\":1}"
@@ -77,6 +80,10 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     refuses 'use --header-line 2' 'Sales\na;n\nx;2\n' --resume r
     refuses 'use --header-line 2' 'Sales\na;n\nx;2\n' --resume f --files in
     refuses 'use --header-line 2' 'Sales\na;b\nx;y\n'
+    for amount in 1200 "1'200.00" £5; do
+        refuses 'looks like a title' "Costs\nRent;$amount\nFood;350\n"
+    done
+    gives '{"a":"x","2024":"£5"}' 'Costs\na;2024\nx;£5\n'
     refuses 'use --header-line 4' 'Bank\nAccount;Giro\nBalance;12\na;b;n\nx;y;1\n'
     gives '{"a":"x;y","b":"z"} {"a":"1;2","b":"w"}' 'a,b\nx;y,z\n1;2,w\n'
 }
@@ -101,7 +108,8 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     gives '{"a":1,"b":"x\ry"}' 'sep=:\ra:b\r1:"x\ry"\r'
     gives '{"a":1,"b":2}' '1%\r2%\r3%\rdone\na,b\n1,2\n' --header-line 2
     refuses 'line endings' 'a\rb,c\n1,2\n'
-    refuses 'line endings' 'a,b\r1,2\r' --resume r --files in
+    refuses '--finished reads them.*leaves the rest of this file out' 'a,b\r1,2\r' --resume r --files in
+    gives '{"a":1,"b":2}' 'a,b\r1,2\r' --resume r --finished --files in
     refuses 'line endings' 'a,b\r1,2\r' --quotes loose
     refuses 'line 2, .*name the --separator' 'a;b\r1;x,"y\r2;z\r' --ragged
     gives '{"a":1,"b":"x,\"y"} {"a":2,"b":"z"}' 'a;b\r1;x,"y\r2;z\r' --separator ';'
@@ -118,7 +126,7 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
 
 @test "a header is doubted if it has a date or an amount above another one" {
     for pair in '05 Mar 2024|6 Apr 2024' 'Mar 5, 2024|May 16, 2024' '2024-03-05T10:00:00Z|2024-03-06T11:00:00Z' \
-        '£7.80|-£1,041.00' '7,80 €|-41 €'; do
+        '£7.80|-£1,041.00' '7,80 €|-41 €' "1'200.00|7.50"; do
         import "Bakery;${pair%|*}\nGarage;${pair#*|}\n" --separator ';'
         assert_regex "$stderr" "though it contains ${pair%|*}; if it is data, use --header-line 0"
     done
