@@ -54,7 +54,9 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
 }
 
 static void prepare_line_ends(struct es_ingest *g) {
-    g->in.line_ends = g->may_grow ? (struct fmt_line_ends){0} : es_dialect_line_ends(&g->dialect, g->o->form);
+    g->in.line_ends = es_dialect_line_ends(&g->dialect, g->o->form);
+    if (g->may_grow)
+        g->in.line_ends.kind = FMT_ENDS_ARE_KEPT;
 }
 
 void es_ingest_set_growing(struct es_ingest *g, bool may_grow) {
