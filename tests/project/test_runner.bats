@@ -75,6 +75,26 @@ check() {
     assert_output 'check: tests/lists is neither a test file nor a folder of them'
 }
 
+@test "an argument, a file that is no test, and a subfolder as the working directory are refused before any test runs" {
+    add_test listed.bats a "touch '$PWD/ran'"
+    touch tool.c
+    for argument in tests/some/listed.bats TESTS=tests/some; do
+        run -2 isolated scripts/check "$argument"
+        assert_output --partial 'TESTS=FILE scripts/check'
+    done
+    run -0 isolated scripts/check --help
+    assert_line --regexp '^  FILTER '
+    for file in Makefile tool.c; do
+        run -2 check TESTS="tests/some $file"
+        assert_output "check: $file is neither a test file nor a folder of them"
+    done
+    run -2 check TESTS='tests/some tests/unit/base/test_none.c' FILTER=a
+    assert_output 'check: FILTER selects only bats tests; leave it out to run tests/unit/base/test_none.c'
+    run -2 isolated env -C tests/some ../../scripts/check --list
+    assert_output 'check: run this command from the top of the source tree'
+    assert [ ! -e ran ]
+}
+
 @test "the caller's umask does not reach the tests" {
     add_test listed.bats a 'touch file; assert_equal "$(stat -c %a . file | xargs)" "755 644"'
     umask 077
