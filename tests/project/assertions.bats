@@ -6,7 +6,7 @@ load ../lib/load
 plant() {
     local line
     mkdir -p tests/lib tests/planted
-    touch Makefile
+    ln -sf "$REPO/scripts" .
     echo 'positions() { esdb-read "$@" | jq .position; }' >tests/lib/planted.bash
     while IFS= read -r line; do
         printf '@%s "planted" {\n    %b\n    true\n}\n' test "$line"

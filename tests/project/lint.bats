@@ -3,7 +3,8 @@
 load ../lib/load
 
 @test "lint refuses a file or an unknown check, also beside a valid argument" {
-    touch Makefile some.c
+    ln -s "$REPO/scripts" .
+    touch some.c
     for valid in '' tags --fast --fix-format; do
         for word in some.c locael; do
             run -2 "$REPO/scripts/lint" $valid $word
@@ -14,7 +15,8 @@ load ../lib/load
 
 @test "a check of lint fails without its tool, and names it" {
     mkdir bin man
-    touch Makefile some.{c,sh,py,js} man/some.1
+    ln -s "$REPO/scripts" .
+    touch some.{c,sh,py,js} man/some.1
     for tool in bash dirname find tr grep xargs awk wc; do ln -s "$(command -v $tool)" bin/; done
     for pair in layout:clang-format shell:shellcheck manual:mandoc python:pyflakes3 javascript:node analysis:cppcheck types:mypy; do
         run -1 env PATH="$PWD/bin" "$REPO/scripts/lint" "${pair%:*}"

@@ -95,7 +95,7 @@ add_optional_libraries() {
 
 @test "lint finds a function that glibc 2.34 lacks" {
     mkdir -p new/obj
-    touch Makefile
+    ln -sf "$REPO/scripts" .
     echo 'int arc4random(void), _Fork(void); int main(void) { return arc4random() + _Fork(); }' | gcc -x c -c - -o new/obj/newer.o
     gcc new/obj/newer.o || skip 'needs glibc 2.36'
     BUILD=new run -1 "$REPO/scripts/lint" glibc
