@@ -476,7 +476,7 @@ precheck: deps-build deps-test deps-lint
 	@scripts/lint --fast
 	+@$(MAKE) quick
 
-# New seeds, all sanitizers and all torture rows: about an hour.
+# New seeds, all sanitizers and all torture rows: hours on two cores.
 soak:
 	@scripts/soak
 
