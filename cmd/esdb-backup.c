@@ -307,7 +307,7 @@ static void parse(struct request *q, const struct cmd_args *args) {
     cmd_refuse_both("no-erasures", "erasures");
     cmd_refuse_both("once", "interval");
     cmd_refuse_both("history", "store");
-    *t = (struct es_target){.limits.stop = &cmd_stopped, .progress = show_progress, .context = &q->progress};
+    *t = (struct es_target){.limits.stop = CMD_STOP_FLAG, .progress = show_progress, .context = &q->progress};
     t->where = args->count > 0 ? args->operands[args->count > 1] : "";
     q->is_continuous = es_is_continuous(t->where);
     if (cmd_has("verify") && cmd_store_given() && args->count == 1 && !q->is_continuous)

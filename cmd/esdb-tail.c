@@ -220,7 +220,7 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     esdb_query_init(&t.q);
     esdb_consume_options_init(&t.o.consume);
-    t.o.consume.stop = &cmd_stopped;
+    t.o.consume.stop = CMD_STOP_FLAG;
     t.o.consume.tell = tell;
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */

@@ -100,7 +100,7 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 static void examine_continuous(const struct doctor *d, struct doctor_backup *b) {
     struct cmd_progress progress;
     const struct es_target t = {.where = b->where,
-                                .limits = {COMMAND_TIMEOUT_MS, &cmd_stopped},
+                                .limits = {COMMAND_TIMEOUT_MS, CMD_STOP_FLAG},
                                 .progress = show_progress,
                                 .context = &progress};
     struct es_history h = {0};
@@ -229,7 +229,8 @@ static void judge_age(const struct doctor *d, const struct doctor_backup *b, str
 
 /* A copy of the store that was put back keeps its incarnation, so only the logs tell. Returns false after filling in *f. */
 static bool is_of_this_history(const struct doctor *d, const struct doctor_backup *b, struct doctor_finding *f) {
-    const struct es_target t = {.where = b->where, .limits = {COMMAND_TIMEOUT_MS, &cmd_stopped}, .history = b->history};
+    const struct es_target t = {
+        .where = b->where, .limits = {COMMAND_TIMEOUT_MS, CMD_STOP_FLAG}, .history = b->history};
     enum es_backup_relation relation;
     struct esdb_error err = {0};
     if (!d->has_readable_log)

@@ -22,7 +22,7 @@ static const char *tool_name;
 static char prefix[40] = "esdb: "; /* "esdb-append: " */
 static char bus_text[100];
 static size_t bus_len;
-volatile sig_atomic_t cmd_stopped;
+_Atomic sig_atomic_t cmd_stopped;
 
 static void on_bus(int signal) {
     (void)signal;

@@ -64,7 +64,10 @@ struct esdb_text cmd_buffer_text(const struct es_buffer *b);
 /* From now on, SIGINT and SIGTERM only set cmd_stopped, which interrupts waiting and writing; then the tool
  * finishes. */
 void cmd_catch_signals(void);
-extern volatile sig_atomic_t cmd_stopped; /* the signal's number */
+extern _Atomic sig_atomic_t cmd_stopped; /* the signal's number; any thread may read it */
+
+/* The same flag, as the library's interfaces take it. */
+#define CMD_STOP_FLAG ((const volatile sig_atomic_t *)&cmd_stopped)
 
 /* Ends the process as if it had not caught the signal, so that its parent learns which one it was. Process 1
  * cannot end that way, and exits with 128 plus the number. */

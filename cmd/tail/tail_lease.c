@@ -6,6 +6,7 @@
  * cluster, saves its checkpoint, and begins again there. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -32,7 +33,7 @@ static void exit_if_too_late_to_print(void) {
 
 /* Leaves a signal from the user in place, whenever it comes. */
 static bool replace_stop_signal(sig_atomic_t from, sig_atomic_t to) {
-    return __atomic_compare_exchange_n(&cmd_stopped, &from, to, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+    return atomic_compare_exchange_strong(&cmd_stopped, &from, to);
 }
 
 static void on_alarm(int signal) {

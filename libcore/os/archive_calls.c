@@ -87,8 +87,13 @@ static int start(const char *const *argv, bool is_limited, int in, int out, pid_
     return es_spawn_reporting(&shell, pid, report);
 }
 
+/* The thread that waits need not be the one that takes signals. */
+static bool is_stopped(const struct es_command_limits *limits) {
+    return __atomic_load_n(limits->stop, __ATOMIC_RELAXED) != 0;
+}
+
 static int wait_within(pid_t pid, const struct es_command_limits *limits, int *status) {
-    for (uint64_t begin = es_monotonic_ms(), waited = 0; waited < limits->timeout_ms && !*limits->stop;
+    for (uint64_t begin = es_monotonic_ms(), waited = 0; waited < limits->timeout_ms && !is_stopped(limits);
          waited = es_monotonic_ms() - begin) {
         pid_t ended = waitpid(pid, status, WNOHANG);
         if (ended != 0)
@@ -97,7 +102,7 @@ static int wait_within(pid_t pid, const struct es_command_limits *limits, int *s
     }
     es_command_kill(pid);
     TEMP_FAILURE_RETRY(waitpid(pid, status, 0));
-    return *limits->stop ? -EINTR : -ETIMEDOUT;
+    return is_stopped(limits) ? -EINTR : -ETIMEDOUT;
 }
 
 int es_run_command(const char *program, const char *command, const struct es_command_limits *limits, const char *verb,
