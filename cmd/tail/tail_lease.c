@@ -104,12 +104,12 @@ bool cmd_lease_has_lapsed(void) {
 
 static void stop_keeping(void) {
     es_lease_keeper_stop(&keeper);
-    timer_delete(timer);
     is_kept = false;
 }
 
 bool cmd_lease_begin_again(const struct tail *t, struct es_follower *f) {
     stop_keeping();
+    timer_delete(timer);
     if (!replace_stop_signal(SIGALRM, 0))
         return false;
     if (!cmd_client_variable("MAY_MOVE")) { /* otherwise another node may serve the client sooner */
@@ -125,10 +125,17 @@ int cmd_lease_end(const struct tail *t, int status) {
     if (!is_kept)
         return status;
     stop_keeping();
-    if (!keeper.is_over || status == ES_EXIT_UNAVAILABLE)
+    if (!keeper.is_over) {
+        timer_delete(timer);
+        return status;
+    }
+
+    /* The timer stays set, because the attempt to release the lease could outlast the lease. */
+    if (status == ES_EXIT_UNAVAILABLE)
         return status;
     cmd_message("%s: %s", t->name,
                 keeper.is_taken ? "was taken over" : "the lease could not be renewed: another host may take it over");
+    last_words[0] = '\0';
     if (keeper.why.code != 0)
         cmd_message("%s", keeper.why.text);
     return ES_EXIT_UNAVAILABLE;

@@ -112,7 +112,7 @@ held() {
 @test "a host that is cut off stops before another takes over, and nothing is lost" {
     cluster_start a b c
     append a 1
-    tail_on c on_c
+    tail_on c on_c --lease 10s # it has a twentieth of that time to exit
     wait_for 30 has_ids on_c 1 1
     cut_off=$tail
     tail_on b on_b --wait --lease 30s
@@ -121,7 +121,8 @@ held() {
         append a "$i"
         [ ! -s on_b ] || assert ended "$cut_off"
     done
-    wait_for 30 ended "$cut_off"
+    wait_for 60 test -s on_b
+    assert ended "$cut_off"
     status=0
     wait "$cut_off" || status=$?
     assert_equal "$status" 6
