@@ -11,7 +11,9 @@ teardown() {
     kill_paused
     [ -z "${holder:-}" ] || release_syncs
     cluster_stop
-    ! mountpoint -q "$PWD/disk" || umount -l disk
+    for disk in disk disk-b disk-c; do
+        ! mountpoint -q "$PWD/$disk" || umount -l "$disk"
+    done
 }
 
 append() {
@@ -231,18 +233,23 @@ remove_reserve() {
     can_scavenge
 }
 
-# The leader a has space. Its followers share a full disk, and 600 streams are to be truncated, which takes more than they have reserved.
+# The leader a has space. Its followers have full disks, and 600 streams are to be truncated, which takes more than they have reserved.
+# Each needs a disk of its own, or one could take the space that the other has freed.
 fill_followers() {
-    mkdir disk
-    mount -t tmpfs -o size=24m none disk 2>/dev/null || skip 'cannot mount'
-    mkdir disk/b disk/c
-    ln -s disk/b disk/c .
+    for node in b c; do
+        mkdir "disk-$node"
+        mount -t tmpfs -o size=12m none "disk-$node" 2>/dev/null || skip 'cannot mount'
+        mkdir "disk-$node/store"
+        ln -s "disk-$node/store" "$node"
+    done
     esdb-init a --segment-size 128K --store-id "$cluster_id"
     three_nodes
     seq 18000 | jq -c '{stream_id: "log-\(. % 600)", event_type: "Line", data: "\(.) \("x" * 100)"}' | esdb-append -S a -q --batch 100
     wait_for 30 caught_up
-    for node in b c; do esdb-scavenge -q -S "$node" --compact-only; done
-    head -c 24M /dev/zero >disk/filler 2>/dev/null || true
+    for node in b c; do
+        esdb-scavenge -q -S "$node" --compact-only
+        head -c 12M /dev/zero >"disk-$node/filler" 2>/dev/null || true
+    done
 }
 
 frees_followers() {
