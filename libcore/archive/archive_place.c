@@ -98,6 +98,8 @@ static int open_folder(const esdb_archive *a, bool make) {
     int fd = a->own ? es_open_trusted(a->db->dir, ES_ARCHIVE_FOLDER) : es_open_directory(a->where);
     if (fd != -ENOENT || !make)
         return fd;
+    if (a->own && es_has_lost_contents(a->db))
+        return -ESTALE;
     fd = a->own ? make_folder(a, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
     return fd == -ELOOP ? -ENOLINK : fd;
 }

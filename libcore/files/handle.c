@@ -85,8 +85,18 @@ int es_create_file(const esdb *db, int dir, const char *path, const void *bytes,
     return es_create_durably(db, dir, path, fill_with_text, &(struct esdb_text){bytes, len});
 }
 
+bool es_has_lost_contents(const esdb *db) {
+    struct stat own, now;
+    if (!db->settings.replicated || db->log < 0 || es_fstat(db->log, &own) < 0)
+        return false;
+    int rc = es_fstatat(db->dir, "log", &now);
+    return rc == -ENOENT || (rc == 0 && (now.st_dev != own.st_dev || now.st_ino != own.st_ino));
+}
+
 int es_make_folder(const esdb *db, const char *name, int *out) {
     struct stat st;
+    if (es_has_lost_contents(db)) /* the directory now belongs to another store */
+        return -ESTALE;
     int rc = es_fstat(db->dir, &st);
     if (rc < 0)
         return rc;

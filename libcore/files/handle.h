@@ -215,8 +215,11 @@ void es_adopt_file(const esdb *db, int fd);
 int es_adopt_directory(const esdb *db,
                        int dir); /* the same for a new directory, which gets the mode of the store's directory */
 
+/* Returns whether esdb-raftd --rejoin has moved this store's files away. It does so when it cannot rename the directory. */
+bool es_has_lost_contents(const esdb *db);
+
 /* Creates and opens a folder of the store, with the owner and mode of the store's directory. An existing one is opened
- * unchanged. Returns 0 or -errno. */
+ * unchanged. Returns 0 or -errno, which is -ESTALE if es_has_lost_contents(). */
 int es_make_folder(const esdb *db, const char *name, int *out);
 
 /* Removes a temporary file that es_create_durably() left in a process that died. ESDB_EUNAVAILABLE: its creator is

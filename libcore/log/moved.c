@@ -50,18 +50,9 @@ static int moved(const esdb *db, struct esdb_error *err) {
                    db->path);
 }
 
-/* esdb-raftd --rejoin replaces the contents of a directory that it cannot rename. */
-static bool has_lost_contents(const esdb *db) {
-    struct stat own, now;
-    if (!db->settings.replicated || db->log < 0 || es_fstat(db->log, &own) < 0)
-        return false;
-    int rc = es_fstatat(db->dir, "log", &now);
-    return rc == -ENOENT || (rc == 0 && (now.st_dev != own.st_dev || now.st_ino != own.st_ino));
-}
-
 int es_check_directory(const esdb *db, struct esdb_error *err) {
     char *path;
-    if (has_lost_contents(db))
+    if (es_has_lost_contents(db))
         return moved(db, err);
     if (asprintf(&path, "%s/.", db->path) < 0)
         return 0;

@@ -19,6 +19,7 @@
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_files.h"
+#include "libcore/files/backup_state.h"
 #include "libcore/files/settings.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/replace.h"
@@ -108,12 +109,22 @@ struct move {
     size_t count;
 };
 
+/* A tool that uses the store during the move may create these again. Such a copy belongs to the old log, so it moves too,
+ * under a numbered name. That name is hidden, because the copy is no part of the old store. */
+static bool is_recreated_by_tools(const char *name) {
+    return strcmp(name, "lock") == 0 || strcmp(name, "head") == 0 || strcmp(name, "tables") == 0 ||
+           strcmp(name, ES_RECORD_FOLDER) == 0;
+}
+
 static int move_entry(void *context, const char *name) {
     struct move *m = context;
     char to[JOINED_SIZE];
+    struct stat st;
     if (strcmp(name, "lost+found") == 0)
         return 0;
     snprintf(to, sizeof to, MOVING "/%s", name);
+    for (unsigned copy = 1; is_recreated_by_tools(name) && es_fstatat(m->dir, to, &st) == 0; copy++)
+        snprintf(to, sizeof to, MOVING "/.%s.%u", name, copy);
     int rc = exists(m->dir, to) ? -EEXIST : es_renameat(m->dir, name, to);
     m->count++;
     return rc < 0 ? es_fail(m->err, rc, "%s/%s: moving it to %s (move it out of the way, and start again)", m->path,

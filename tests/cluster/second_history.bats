@@ -5,8 +5,10 @@ load ../lib/load
 load ../lib/cluster
 load ../lib/membership
 load ../lib/advice
+load ../lib/paused
 
 teardown() {
+    kill_paused
     cluster_stop
     [ -z "${follower:-}" ] || kill "$follower" 2>/dev/null || true
     [ -z "${mounted:-}" ] || umount -l "$mounted"
@@ -252,4 +254,46 @@ rejoined_in() {
     done
     start_node b
     rejoined_in disk
+}
+
+@test "a --rejoin in place is completed although a tool has recreated files that were already moved" {
+    move_to disk
+    mkdir -m 755 disk/.rejoining disk/{,.rejoining/}backup-state
+    mv disk/{lock,head,tables} disk/.rejoining
+    esdb-read -S b --all --count
+    ls -d disk/{lock,head,tables}
+    touch disk/.rejoining/.lock.1 # from an earlier tool
+    touch disk/tables/of-the-old-log
+    start_node b
+    rejoined_in disk
+    assert_not_exists disk/tables/of-the-old-log
+    esdb-verify -q -S b
+}
+
+@test "a backup that ends after its store was set aside in place leaves nothing in the way of the new store" {
+    strace -o /dev/null true || skip 'needs strace'
+    move_to disk
+    start_node b # only the backup of a running node is recorded
+    wait_for 30 healthy b
+    pause_after /^rename 1 esdb-backup -q -S b --strict --tar backup.tar
+    assert_exists backup.tar
+    kill_node b
+    mkdir disk/.damaged-1
+    mv disk/* disk/.damaged-1
+    finish_paused
+    start_node b
+    wait_for 30 healthy b
+    assert_not_exists disk/backup-state
+}
+
+@test "a scavenge whose store was set aside in place creates no directory of archives" {
+    strace -o /dev/null true || skip 'needs strace'
+    cluster_start a
+    put a 1
+    put a 2
+    pause_after /^openat 1 -P archive esdb-scavenge -q -S a --archive --keep 1 --no-require-snapshot numbers
+    mkdir a/.rejoining
+    mv a/log a/.rejoining
+    refute finish_paused
+    assert_not_exists a/archive
 }
