@@ -41,11 +41,16 @@ int cmd_show_size_obstacles(esdb *db, const struct es_size_outcome *outcome) {
     return status;
 }
 
+static int find_settled_state(esdb *db, struct es_size_state *state, struct esdb_error *err) {
+    es_size_settle(db);
+    return es_size_state(db, 0, state, err);
+}
+
 /* Returns an exit status, after a message with this reason if the store exceeds a limit. */
 static int check_size(esdb *db, const char *reason) {
     struct esdb_error err = {0};
     struct es_size_state state;
-    const int rc = es_size_state(db, 0, &state, &err);
+    const int rc = find_settled_state(db, &state, &err);
     if (rc != 0 || state.size <= state.max_size)
         return cmd_report(rc, &err);
     cmd_message(OVER_LIMIT "%s", state.size, state.max_size, reason);
@@ -54,7 +59,7 @@ static int check_size(esdb *db, const char *reason) {
 
 static bool is_over_limit(esdb *db) {
     struct es_size_state state;
-    return es_size_state(db, 0, &state, NULL) != 0 || state.size > state.max_size;
+    return find_settled_state(db, &state, NULL) != 0 || state.size > state.max_size;
 }
 
 /* Removing events helps a full disk. After other failures, what is hidden may never be reclaimed. */

@@ -3,6 +3,7 @@
 #include "libcore/retention/size_limit.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -105,6 +106,20 @@ bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text
 }
 
 /* ---- measuring ---- */
+
+/* A failure costs only the precision of a few blocks. */
+void es_size_settle(esdb *db) {
+    struct es_horizon visible;
+    char name[ES_NAME_SIZE];
+    if (es_horizon(db, &visible, NULL) != 0)
+        return;
+    es_segment_name(visible.segment, ES_NAME_LIVE, name);
+    int fd = es_openat(db->log, name, O_RDONLY, 0);
+    if (fd < 0)
+        return;
+    (void)es_fdatasync(fd); /* es_write_through does not reach the file on overlayfs */
+    es_close(&fd);
+}
 
 struct table_sum {
     int dir;

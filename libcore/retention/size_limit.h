@@ -7,6 +7,10 @@
 /* Patterns such as "*" do not match the streams of links. */
 bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text stream);
 
+/* Syncs the live index, so that the size that is measured next does not grow by itself. Nothing else syncs that file, and ext4 adds
+ * the blocks that list its extents only when it writes the file to the disk. */
+void es_size_settle(esdb *db);
+
 /* Finds the bytes that count towards a limit, on this machine. */
 int es_size_measure(esdb *db, uint64_t *size, struct esdb_error *err);
 

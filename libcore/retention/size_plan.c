@@ -321,6 +321,7 @@ static int by_size(const void *a, const void *b) {
 
 static int plan_limits(struct sizing *s, struct esdb_size_limit *limits, size_t count, struct esdb_error *err) {
     struct esdb_text *patterns = calloc(count, sizeof *patterns);
+    es_size_settle(s->db);
     int rc = patterns ? es_size_measure(s->db, &s->size, err) : -ENOMEM;
     qsort(limits, count, sizeof *limits, by_size);
     for (size_t i = 0; rc == 0 && i < count && size_to_keep(s->db, &limits[i]) < s->size && !s->out->is_reachable;

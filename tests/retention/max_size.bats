@@ -27,8 +27,14 @@ count() {
     esdb-read --count "$@"
 }
 
+# A file may take more space afterwards, so this keeps a test from depending on when the kernel does it.
+write_back() {
+    find "$ESDB_STORE" -type f -exec sync {} +
+}
+
 # fits KIB: the store is within the limit, and not much more than a segment with its index below it.
 fits() {
+    write_back
     assert [ "$(size)" -le $(($1 * 1024)) ]
     assert [ "$(size)" -ge $((($1 - 128) * 1024)) ]
 }
@@ -242,6 +248,24 @@ fits() {
     fits 1024
 }
 
+@test "the size that a run has reached does not grow when the store is written to the disk" {
+    for way in rounds plan; do
+        new_store "$way" --segment-size 64K --durability none
+        log 2000 logs-a logs-b
+        esdb-stream set --max-size 1M 'logs-*'
+        if [ "$way" = plan ]; then
+            esdb-scavenge --plan >plan.json
+            rm plan/log/*.live # --plan has synced this index, so let --apply begin with a new one
+            esdb-scavenge -q --apply plan.json
+        else
+            esdb-scavenge -q
+        fi
+        reached=$(stat -c %b "$way"/log/*.live)
+        write_back
+        assert_equal "$(stat -c %b "$way"/log/*.live)" "$reached"
+    done
+}
+
 @test "equal limits act together, and a smaller one acts first" {
     log 2000 a b
     esdb-stream set --max-size 800K a
@@ -276,6 +300,7 @@ fits() {
     for limit in 3600 3000 1024; do
         esdb-stream set --max-size "${limit}K" 'logs-*'
         esdb-scavenge -q
+        write_back
         assert [ "$(size)" -le $((limit * 1024)) ]
         assert [ "$(count logs-a)" -gt $((limit * 2 / 3)) ]
     done
@@ -340,6 +365,7 @@ fits() {
     esdb-stream set --max-size 2M other
     seq 15000 | esdb-append -q --lines -t T --batch 200 logs-a
     esdb-scavenge -q --archive=outside
+    write_back
     assert_equal "$(esdb-stat --json | jq -c '[.max_size, .counted_size, .removal_records_size]')" "[614400,$(size),0]"
     esdb-stat --json | jq_true '.archive_index_size > 0 and .counted_size + .archive_index_size == .log_size + .index_size + .table_size'
     run -0 esdb-stat
@@ -368,6 +394,7 @@ fits() {
     assert_empty_stdout esdb-scavenge --dry-run
     assert_empty_stdout esdb-scavenge -q
     assert_equal "$(count logs-a)" 6600
+    write_back
     assert [ "$(size)" -le "$limit" ]
 }
 
