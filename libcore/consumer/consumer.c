@@ -171,7 +171,10 @@ int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
 
     if (rc != 0)
         return rc;
-    return c->group ? es_group_next(c, e) : es_queue_next(c, e);
+    rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
+    if (rc == 0)
+        es_replay_begin(&c->replay, e->position);
+    return rc;
 }
 
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
@@ -213,6 +216,7 @@ bool es_is_progress_stream(struct esdb_text stream_id) {
 /* Streams of subscriptions do not count, or each checkpoint would cause the next one. */
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
     c->settled++;
+    es_replay_end(&c->replay, position);
     if (c->group)
         es_group_settle(c, stream_id, position, !es_is_progress_stream(stream_id));
     if (!es_is_progress_stream(stream_id) && c->unsaved++ == 0)

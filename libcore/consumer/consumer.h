@@ -15,6 +15,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/consumer/delivery.h"
 #include "libcore/consumer/recorded_answers.h"
+#include "libcore/consumer/replay.h"
 #include "libcore/subscription/lease.h"
 
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
@@ -55,6 +56,7 @@ struct es_consumer {
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
     size_t retry_count;
+    struct es_replay replay;
     bool has_failed_to_save; /* at its last attempt */
     bool has_warned_of_overtaking;
     bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
@@ -228,8 +230,6 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
 int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
 /* Likewise for an event that es_consumer_print() has already counted and settled. Never returns ESDB_END. */
 int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);
-/* Counts the parked events that nobody has dropped or marked for a retry. */
-int es_consumer_count_still_parked(struct es_consumer *c, size_t *out);
 /* Call before it waits for another holder. */
 int es_consumer_note_parked(struct es_consumer *c);
 /* Call when it begins or takes partitions over. With ES_PARK_STOP, a standby must not overtake an event that was parked while it
@@ -237,8 +237,15 @@ int es_consumer_note_parked(struct es_consumer *c);
 int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop);
 /* Records that a parked event was delivered again and is settled. */
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
-/* Calls give() for each parked event that must be delivered again and is not in flight. An event that no longer exists
- * stays parked. ESDB_PAUSED: give() returned false for lack of space; call again. */
+/* Returns whether this process delivers the events of a stream. */
+bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id);
+/* Reads a parked event for a retry. ESDB_END: it no longer exists. ES_UNSELECTED: it was parked because --select failed on it, and
+ * the selector now rejects it. */
+struct es_rereader;
+int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, const struct esdb_parked *p,
+                           struct esdb_event *e);
+/* Calls give() for each parked event that must be delivered again, unless it is in flight or left to a replay. An event that no
+ * longer exists stays parked. ESDB_PAUSED: give() returned false for lack of space; call again. */
 int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, const struct esdb_event *e),
                              void *context);
 
@@ -277,6 +284,8 @@ int es_group_finished(struct es_consumer *c);
 int es_group_check_removals(struct es_consumer *c);
 /* Returns whether this process must still deliver the event of a partition (1 ..) at this position. */
 bool es_group_wants(const struct es_consumer *c, uint32_t part, uint64_t position);
+/* Returns the position up to which the partition of a stream was read. It must be held. */
+uint64_t es_group_position(const struct es_consumer *c, struct esdb_text stream_id);
 /* Skips a dropped event, and the earlier ones of its partition. */
 void es_group_pass(struct es_consumer *c, uint32_t part, uint64_t position);
 void es_group_warned(struct es_consumer *c, uint32_t part);

@@ -146,6 +146,10 @@ static uint64_t passed(const struct es_consumer *c, const struct part *p) {
     return position > p->from ? position : p->from;
 }
 
+uint64_t es_group_position(const struct es_consumer *c, struct esdb_text stream_id) {
+    return passed(c, part_of(c, stream_id));
+}
+
 static uint64_t checkpoint_of(const struct es_consumer *c, const struct part *p) {
     uint64_t position = p->leaving ? p->limit : passed(c, p);
 
@@ -340,6 +344,7 @@ bool es_group_take_back(struct es_consumer *c, struct esdb_text stream_id, uint6
         return false;
     p->open_count--;
     p->limit = position;
+    es_replay_end(&c->replay, position);
     return true;
 }
 
@@ -409,7 +414,10 @@ static int share(struct es_consumer *c) {
     c->again |= lowest < UINT64_MAX; /* its previous holder may have parked events */
     if (rc < 0)
         return rc;
-    return lowest < UINT64_MAX ? go_back(c, lowest) : 0;
+    if (lowest == UINT64_MAX)
+        return 0;
+    rc = go_back(c, lowest);
+    return rc != 0 ? rc : es_replay_load(c);
 }
 
 /* Starts with the recorded state, after all partitions were released. */

@@ -203,7 +203,8 @@ static int open_subscription(struct es_consumer *c) {
     c->saved = info.position;
     if (c->o->partitions == 0 && (rc = es_recorded_load(c)) != 0)
         return rc;
-    return es_consumer_open_cursor(c, info.position);
+    rc = es_replay_load(c);
+    return rc != 0 ? rc : es_consumer_open_cursor(c, info.position);
 }
 
 int es_consumer_open(struct es_consumer *c) {
@@ -223,6 +224,7 @@ void es_consumer_close(struct es_consumer *c) {
     esdb_subscription_close(c->sub);
     esdb_span_end(&c->span, c->failure, ESDB_FIELDS(ES_COUNT("events", c->settled), ES_COUNT("parked", c->parked)));
     es_recorded_release(&c->recorded);
+    es_replay_release(&c->replay);
     free(c->selector);
     free(c->retries);
 }

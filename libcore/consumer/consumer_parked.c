@@ -6,6 +6,8 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/consumer/rereader.h"
+#include "libcore/filter/jq_filter.h"
+#include "libcore/query/hidden.h"
 #include "libcore/subscription/parked.h"
 
 static bool is_retry(const struct es_consumer *c, uint64_t position) {
@@ -16,6 +18,7 @@ static bool is_retry(const struct es_consumer *c, uint64_t position) {
 }
 
 static void forget_retry(struct es_consumer *c, uint64_t position) {
+    es_replay_end(&c->replay, position);
     for (size_t i = 0; i < c->retry_count; i++)
         if (c->retries[i] == position) {
             c->retries[i] = c->retries[--c->retry_count];
@@ -92,20 +95,6 @@ int es_consumer_park_unprinted(struct es_consumer *c, const struct esdb_event *e
     return 0;
 }
 
-int es_consumer_count_still_parked(struct es_consumer *c, size_t *out) {
-    struct esdb_parked_entry *list;
-    size_t count;
-    int rc = esdb_parked_list(c->db, es_consumer_name(c), &list, &count, &c->err);
-
-    if (rc != 0)
-        return rc;
-    *out = 0;
-    for (size_t i = 0; i < count; i++)
-        *out += !list[i].retry;
-    free(list);
-    return 0;
-}
-
 int es_consumer_note_parked(struct es_consumer *c) {
     struct esdb_parked_entry *list;
     size_t count;
@@ -119,6 +108,10 @@ int es_consumer_note_parked(struct es_consumer *c) {
             c->known_parked = list[i].version + 1;
     free(list);
     return 0;
+}
+
+static bool is_in_partition(const struct es_consumer *c, struct esdb_text stream_id) {
+    return c->o->partitions == 0 || esdb_partition(stream_id, c->o->partitions) == c->o->partition;
 }
 
 /* Counts the events that are still parked, and were parked in a standby's own partition while it waited. */
@@ -137,7 +130,7 @@ static int count_parked_meanwhile(struct es_consumer *c, size_t *out) {
         if (list[i].retry || list[i].version < c->known_parked)
             continue;
         if ((rc = esdb_parked_get(c->db, es_consumer_name(c), &list[i], &p, &texts, &c->err)) == 0)
-            *out += c->o->partitions == 0 || esdb_partition(p.stream_id, c->o->partitions) == c->o->partition;
+            *out += is_in_partition(c, p.stream_id);
         free(texts);
     }
     free(list);
@@ -146,7 +139,7 @@ static int count_parked_meanwhile(struct es_consumer *c, size_t *out) {
 
 static int warn_of_overtaking(struct es_consumer *c) {
     size_t left = 0;
-    int rc = c->has_warned_of_overtaking ? 0 : es_consumer_count_still_parked(c, &left);
+    int rc = c->has_warned_of_overtaking ? 0 : es_parked_count_undecided(c->sub, &left, &c->err);
 
     if (left == 0)
         return rc;
@@ -164,7 +157,7 @@ int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop) {
     if (c->parking.mode != ES_PARK_STOP || c->parked > 0 || *must_stop)
         return 0;
     if (c->parking.stays_stopped)
-        rc = es_consumer_count_still_parked(c, &obstacles);
+        rc = es_parked_count_undecided(c->sub, &obstacles, &c->err);
     else if (c->is_standby)
         rc = count_parked_meanwhile(c, &obstacles);
     c->is_standby = false;
@@ -177,14 +170,70 @@ int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop) {
     return 0;
 }
 
-int es_consumer_retried(struct es_consumer *c, uint64_t position) {
-    int rc = esdb_parked_mark(c->db, es_consumer_name(c), position, ESDB_PARKED_DONE, &c->err);
+/* Somebody may have dropped the record meanwhile. */
+static int settle_record(struct es_consumer *c, uint64_t position, enum esdb_parked_mark mark) {
+    int rc = esdb_parked_mark(c->db, es_consumer_name(c), position, mark, &c->err);
 
     forget_retry(c, position);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     c->err = (struct esdb_error){0};
     return 0;
+}
+
+int es_consumer_retried(struct es_consumer *c, uint64_t position) {
+    return settle_record(c, position, ESDB_PARKED_DONE);
+}
+
+bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id) {
+    if (c->group)
+        return es_group_wants(c, esdb_partition(stream_id, ESDB_GROUP_PARTS), UINT64_MAX);
+    return is_in_partition(c, stream_id);
+}
+
+/* 0: the event matches, or the selector fails on it again. ES_UNSELECTED: it does not match. */
+static int select_again(struct es_consumer *c, uint64_t position) {
+    struct esdb_error why = {0};
+    esdb_selector *selector;
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+    int rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err);
+
+    if (rc != 0)
+        return rc;
+
+    struct esdb_query q = *esdb_selector_query(selector);
+
+    q.flags |= ES_OMITS_SILENTLY;
+    q.from_position = q.to_position = position;
+    if ((rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, &why)) == 0)
+        rc = esdb_cursor_next(cursor, &e, &why);
+    esdb_cursor_close(cursor);
+    esdb_selector_close(selector);
+    if (rc == ESDB_END)
+        return ES_UNSELECTED;
+    return rc == ESDB_ESELECT ? 0 : es_pass_on(&c->err, rc, &why);
+}
+
+int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, const struct esdb_parked *p,
+                           struct esdb_event *e) {
+    int verdict = es_is_select_failure(p->reason, p->stream_id) ? select_again(c, p->position) : 0;
+
+    if (verdict < 0)
+        return verdict;
+
+    int rc = es_reread(reader, c, p->position,
+                       e); /* afterwards, or an event that was just deleted would count as rejected */
+
+    if (rc == 0 && fmt_is_meta(e->stream_id) && !fmt_is_meta(p->stream_id)) /* a notice, which it no longer selects */
+        return ESDB_END;
+    return rc != 0 ? rc : verdict;
+}
+
+static bool is_left_to_replay(const struct es_consumer *c, const struct esdb_parked *p) {
+    uint64_t position = c->group ? es_group_position(c, p->stream_id) : es_consumer_position(c);
+
+    return es_replay_is_delivering(&c->replay, p->position) || es_replay_will_reach(c, p, position);
 }
 
 /* Delivers a parked event again; `p` is its record. */
@@ -194,18 +243,18 @@ static int give_one(struct es_consumer *c, struct es_rereader *reader, struct es
     uint64_t *retries;
     int rc;
 
-    if (c->group && !es_group_wants(c, esdb_partition(p->stream_id, ESDB_GROUP_PARTS), UINT64_MAX))
+    if (!es_consumer_serves(c, p->stream_id) || is_left_to_replay(c, p))
         return 0;
     if (c->group)
         es_group_retry(c, p->stream_id);
-    rc = es_reread(reader, c, p->position, &e);
-    if (rc == 0 && fmt_is_meta(e.stream_id) && !fmt_is_meta(p->stream_id)) /* a notice, which it no longer selects */
-        rc = ESDB_END;
+    rc = es_consumer_read_retry(c, reader, p, &e);
 
     bool given = rc == 0 && give(context, &e);
 
     if (c->group && !given)
         es_group_settle(c, p->stream_id, p->position, false);
+    if (rc == ES_UNSELECTED)
+        return settle_record(c, p->position, ESDB_PARKED_DROPPED);
     if (rc == ESDB_END) {
         p->reason = FMT_TEXT(ES_RETRY_IS_GONE);
         rc = es_consumer_park(c, p);

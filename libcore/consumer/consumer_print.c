@@ -44,6 +44,13 @@ static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
     return rc;
 }
 
+/* Writing it out may park the event again, if --jq fails on it. */
+static int settle_replayed(struct es_consumer *c, uint64_t position) {
+    int rc = es_consumer_write_out(c);
+
+    return rc == 0 && es_replay_is_delivering(&c->replay, position) ? es_consumer_retried(c, position) : rc;
+}
+
 static int print(struct es_consumer *c, const struct es_printer *p, const struct esdb_event *e) {
     int timeout_ms = ES_CONSUMER_SLICE_MS, rc = p->print(c->hooks.context, e);
 
@@ -51,6 +58,8 @@ static int print(struct es_consumer *c, const struct es_printer *p, const struct
         return ESDB_EINCOMPLETE;
     c->taken++;
     es_consumer_counts(c, e->stream_id)->delivered++;
+    if (rc == 0 && es_replay_is_delivering(&c->replay, e->position))
+        rc = settle_replayed(c, e->position);
     es_consumer_settle(c, e->stream_id, e->position);
     if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))
         rc = save_when_due(c, &timeout_ms);

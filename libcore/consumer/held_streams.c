@@ -78,7 +78,9 @@ int es_held_load(struct es_held_streams *h, struct es_consumer *c) {
         struct esdb_parked p;
         char *texts;
 
-        rc = list[i].retry ? ESDB_END : esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err);
+        if (list[i].retry || es_replay_is_delivering(&c->replay, list[i].position))
+            continue;
+        rc = esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err);
         if (rc == 0) {
             rc = es_held_add(h, p.stream_id, p.position);
             free(texts);

@@ -10,7 +10,7 @@ struct es_held_streams {
     uint64_t checked, erasures; /* the end of the log and the count of erasures at the last es_held_refresh() */
 };
 
-/* Replaces the list by the events that are parked and not to be retried. 0 or a code. */
+/* Replaces the list by the events that are parked and neither to be retried nor being replayed. 0 or a code. */
 int es_held_load(struct es_held_streams *h, struct es_consumer *c);
 /* Removes the events that are no longer parked. erasures: a count that rises with each one. 0 or a code. */
 int es_held_refresh(struct es_held_streams *h, struct es_consumer *c, uint64_t erasures);

@@ -8,6 +8,7 @@
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
+#include "libcore/subscription/parked.h"
 
 enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
 
@@ -170,7 +171,7 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
 
     if (said != ESDB_HANDLED)
         rc = park(t, d, why);
-    else if (d->parked)
+    else if (d->parked || es_replay_is_delivering(&t->c.replay, d->position))
         rc = es_consumer_retried(&t->c, d->position);
     t->has_stopped |= t->c.parking.mode == ES_PARK_STOP && t->c.parked > parked;
     if (rc == 0)
@@ -327,7 +328,7 @@ int es_pull_resume(struct esdb_consumer *t) {
     int rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, &c->err) : 0;
 
     assert(t->has_stopped);
-    if (rc != 0 || (rc = es_consumer_count_still_parked(c, &left)) != 0 || left > 0)
+    if (rc != 0 || (rc = es_parked_count_undecided(c->sub, &left, &c->err)) != 0 || left > 0)
         return rc;
     t->look = true;
     if ((rc = look_at_parked(t)) < 0)
@@ -376,6 +377,7 @@ static bool may_need_backlog(const struct esdb_consumer *t) {
 static bool set_aside(struct esdb_consumer *t, uint64_t client, const struct esdb_event *e) {
     if (es_consumer_pass_answered(&t->c, e))
         return true;
+    es_held_remove(&t->held, e->stream_id, e->position); /* a replay has reached it */
     if (!may_need_backlog(t))
         return false;
 

@@ -63,9 +63,16 @@ static int fill(struct es_select *s, const struct esdb_event *first, es_select_s
     return rc < 0 ? rc : es_jq_queue_send(q, err);
 }
 
+#define FAILURE "--select: the expression failed" /* records of parked events keep these words, so they must stay */
+
+bool es_is_select_failure(struct esdb_text text, struct esdb_text stream_id) {
+    return text.len > stream_id.len &&
+           fmt_text_begins((struct esdb_text){text.at + stream_id.len, text.len - stream_id.len}, ": " FAILURE);
+}
+
 static int report(const struct esdb_event *e, struct esdb_text failure, struct esdb_error *err) {
     if (err && err->code == 0) {
-        es_fail_stream(err, ESDB_ESELECT, e->stream_id, "--select: the expression failed at position %llu%s%.*s",
+        es_fail_stream(err, ESDB_ESELECT, e->stream_id, FAILURE " at position %llu%s%.*s",
                        (unsigned long long)e->position, failure.len ? ": " : "",
                        failure.len < 255 ? (int)failure.len : 255, failure.len ? failure.at : "");
         err->offset = e->position;

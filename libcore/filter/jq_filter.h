@@ -36,6 +36,9 @@ static inline bool es_select_waiting(const struct es_select *s) {
 int es_select_next(struct es_select *s, const struct esdb_event *e, es_select_source source, void *context,
                    struct esdb_event *out, struct esdb_error *err);
 
+/* Returns whether this is the text of ESDB_ESELECT for an event of the stream. */
+bool es_is_select_failure(struct esdb_text text, struct esdb_text stream_id);
+
 /* Sets what jq was asked and where it failed. The second returns the value for x->select. */
 void es_select_explain(const struct es_select *s, struct esdb_explain *x);
 const char *es_select_method(const struct es_select *s);

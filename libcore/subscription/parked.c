@@ -361,6 +361,48 @@ int esdb_parked_get(esdb *db, struct esdb_text name, const struct esdb_parked_en
     return at ? 0 : es_fail(err, -ENOMEM, "%s", db->path);
 }
 
+int es_parked_next_version(esdb *db, struct esdb_text name, uint64_t *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    int64_t last;
+    int rc = es_stream_version_before(db, stream_of(name, room), UINT64_MAX, &last, err);
+    if (rc == 0)
+        *out = (uint64_t)(last + 1);
+    return rc;
+}
+
+/* Finds the state of the partition that a parked event belongs to, or that of the whole. ESDB_END: its record is gone. */
+static int find_state(const esdb_subscription *s, const struct esdb_parked_entry *entry, struct es_sub_state *out,
+                      struct esdb_error *err) {
+    struct esdb_parked p = {0};
+    char *texts = NULL;
+    if (s->record.parts == 0) {
+        *out = s->state;
+        return 0;
+    }
+    int rc = esdb_parked_get(s->db, es_sub_name(s), entry, &p, &texts, err);
+    if (rc == 0)
+        rc = es_sub_load_state(s, esdb_partition(p.stream_id, s->record.parts), out, err);
+    free(texts);
+    return rc;
+}
+
+/* The position alone does not tell: with several workers, an event can be parked while the checkpoint waits for an earlier one. */
+int es_parked_count_undecided(const esdb_subscription *s, size_t *out, struct esdb_error *err) {
+    struct esdb_parked_entry *list = NULL;
+    size_t count = 0, undecided = 0;
+    int rc = esdb_parked_list(s->db, es_sub_name(s), &list, &count, err);
+    for (size_t i = 0; rc >= 0 && i < count; i++) {
+        struct es_sub_state state;
+        if (!list[i].retry && (rc = find_state(s, &list[i], &state, err)) == 0)
+            undecided += list[i].position < state.position || list[i].version >= state.parked_before_seek;
+    }
+    free(list);
+    if (rc < 0)
+        return rc;
+    *out = undecided;
+    return 0;
+}
+
 /* ---- what becomes of parked events ---- */
 
 static int add_outcome(esdb_batch *b, struct esdb_text name, int64_t expected, enum esdb_parked_mark outcome,

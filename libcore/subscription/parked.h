@@ -16,6 +16,13 @@ int es_parked_candidates(esdb *db, struct esdb_text name, struct esdb_parked_ent
 /* Finds the version of "$parked:NAME" below which all records were settled before position `end`. */
 int es_parked_first_needed(esdb *db, struct esdb_text stream, uint64_t end, uint64_t *out, struct esdb_error *err);
 
+/* Finds the version that the next record of "$parked:NAME" will have. */
+int es_parked_next_version(esdb *db, struct esdb_text name, uint64_t *out, struct esdb_error *err);
+
+/* Counts the parked events that wait for a decision: nobody has marked them for a retry, or moved the checkpoint back before them
+ * since they were parked. */
+int es_parked_count_undecided(const esdb_subscription *s, size_t *out, struct esdb_error *err);
+
 /* Sets *out if a parked event was delivered or dropped at or after the position. */
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
 

@@ -76,6 +76,8 @@ void es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const stru
     es_put_number(b, "epoch", s->epoch);
     es_put_number(b, "record", s->record);
     es_put_number(b, "checked", s->checked);
+    if (s->parked_before_seek)
+        es_put_number(b, "parked_before_seek", s->parked_before_seek);
     put_holder(b, s);
     if (s->lease.node)
         put_lease(b, &s->lease);
@@ -147,6 +149,7 @@ bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
         (void)es_json_number(holder, "since_us", &s.since_us);
     }
     s.checked = find_checked(e);
+    (void)es_json_number(data, "parked_before_seek", &s.parked_before_seek);
     find_lease(data, &s);
     (void)es_json_number(counts, "delivered", &s.counts.delivered);
     (void)es_json_number(counts, "retried", &s.counts.retried);

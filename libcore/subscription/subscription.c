@@ -470,6 +470,8 @@ static int check_start(esdb_subscription *s, uint64_t position, uint64_t *checke
 int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err) {
     struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
     int rc = check_start(s, position, &c.checked, err);
+    if (rc == 0)
+        rc = es_parked_next_version(s->db, es_sub_name(s), &c.parked_before_seek, err);
     return rc < 0 ? rc : intrude(s, &c, err);
 }
 

@@ -60,6 +60,7 @@ struct es_sub_state {
     uint64_t saved_us; /* of that event */
     char host[65];     /* "": no holder */
     uint64_t pid, since_us;
+    uint64_t parked_before_seek; /* lower versions of "$parked:NAME" are older than the last seek */
     struct es_sub_lease lease;
     struct esdb_subscription_counts counts;
 };
@@ -106,7 +107,7 @@ struct es_sub_change {
     enum es_sub_kind kind;
     bool moves; /* to `position`; else only forwards to it */
     uint64_t position;
-    uint64_t checked; /* if it moves */
+    uint64_t checked, parked_before_seek; /* if it moves */
     const struct esdb_subscription_counts *more;
     const uint64_t *dropped; /* ES_SUB_DROPPED: their positions */
     size_t dropped_count;

@@ -98,8 +98,10 @@ void es_sub_add_counts(struct esdb_subscription_counts *sum, const struct esdb_s
 void es_sub_apply(const struct es_sub_change *c, struct es_sub_state *next) {
     if (c->moves || c->position > next->position)
         next->position = c->position;
-    if (c->moves)
+    if (c->moves) {
         next->checked = c->checked;
+        next->parked_before_seek = c->parked_before_seek;
+    }
     if (c->frees)
         next->lease.ms = 0;
 }
