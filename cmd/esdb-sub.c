@@ -16,12 +16,13 @@ static const struct cmd_tool tool = {
                 "check [options] [NAME...]\n"
                 "exists NAME...\n"
                 "ack NAME POSITION\n"
-                "seek [--force] NAME start|end|pos:N|TIME\n"
+                "seek [--force] [--dry-run] NAME start|end|pos:N|TIME\n"
                 "remove [--force] NAME...\n"
                 "parked list|show|retry|drop [options] NAME [POSITION...]",
     .summary = "create, inspect and manage durable subscriptions",
     .main_options = "from all type max force every json store",
     .lists = "list info lag parked",
+    .time_action = "seek",
     .examples = "# Subscribe to new orders; esdb-tail --name mailer delivers them\n"
                 "esdb-sub create mailer 'orders-*' --type OrderPlaced --from end\n"
                 "esdb-sub list\n"
@@ -29,6 +30,8 @@ static const struct cmd_tool tool = {
                 "# Check that all subscriptions keep up\n"
                 "esdb-sub lag --max 1000 || echo lagging\n"
                 "esdb-sub check --nagios --warn 100 --max 1000\n"
+                "# See what a replay of the last hour would deliver again\n"
+                "esdb-sub seek --dry-run mailer -1h\n"
                 "# Process today's events again\n"
                 "esdb-sub seek mailer today\n"
                 "# Mark all events up to position 41 as processed\n"
@@ -60,8 +63,8 @@ static const struct action {
     [LAG] = {"lag", cmd_sub_show, 0, INT_MAX, NULL},
     [CHECK] = {"check", cmd_sub_show, 0, INT_MAX, NULL},
     [EXISTS] = {"exists", cmd_sub_exists, 1, INT_MAX, "NAME"},
-    [ACK] = {"ack", cmd_sub_move, 2, 2, "NAME and POSITION"},
-    [SEEK] = {"seek", cmd_sub_move, 2, 2, "NAME and POSITION or TIME, or start or end"},
+    [ACK] = {"ack", cmd_sub_ack, 2, 2, "NAME and POSITION"},
+    [SEEK] = {"seek", cmd_sub_seek, 2, 2, "NAME and POSITION or TIME, or start or end"},
     [REMOVE] = {"remove", cmd_sub_remove, 1, INT_MAX, "NAME"},
     [PARKED] = {"parked", cmd_sub_parked, 2, INT_MAX, "action (list, show, retry, drop) and NAME"},
 };
@@ -89,6 +92,7 @@ static void check(const struct sub_request *r, int count) {
 static void parse(struct sub_request *r, struct cmd_args *args) {
     r->json = cmd_records_wanted();
     r->force = cmd_has("force");
+    r->dry_run = cmd_has("dry-run");
     r->all = cmd_has("every");
     r->nagios = cmd_has("nagios");
     r->exit_status = cmd_has("exit-status");
@@ -132,7 +136,7 @@ int main(int argc, char **argv) {
 
     char **operands = args.operands + 1;
     int count = args.count - 1;
-    bool changes = r.action == CREATE || r.action == ACK || r.action == SEEK || r.action == REMOVE ||
+    bool changes = r.action == CREATE || r.action == ACK || (r.action == SEEK && !r.dry_run) || r.action == REMOVE ||
                    (r.action == PARKED && strcmp(operands[0], "list") != 0 && strcmp(operands[0], "show") != 0);
     if (r.action == CHECK || r.action == LAG)
         cmd_keep_own_limits();

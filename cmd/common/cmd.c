@@ -50,7 +50,7 @@ static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {
 }
 
 void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {
-    cmd_parser_begin(tool->groups, tool->newer_groups, args, argc, argv);
+    cmd_parser_begin(tool->groups, tool->newer_groups, tool->time_action, args, argc, argv);
     for (struct cmd_given *g; (g = cmd_parse_option(args)) != NULL;) {
         take_warning_option(g);
         if (!es_option_takes_program(g->row))

@@ -49,6 +49,7 @@ struct cmd_tool {
     const char *notes;        /* after the options in --help; NULL: none */
     const char *main_options; /* at most eight, for -h: "all type"; NULL: all */
     const char *lists;        /* the actions whose output goes through the pager if it is long: "list info" */
+    const char *time_action;  /* the action that takes a time like -1h as an operand; NULL: none */
     void (*print_contents)(struct cmd_out *out); /* a section after the examples; NULL: none */
     const struct es_option_group *groups;
     unsigned statuses;     /* CMD_STATUS bits */

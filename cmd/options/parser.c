@@ -27,6 +27,7 @@ static struct {
     unsigned char generation[OPTIONS_MAX]; /* see generation_of() */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
+    const char *time_action;
     struct option longs[OPTIONS_MAX + 1];
     char shorts[2 * OPTIONS_MAX + 4];
 } table;
@@ -49,7 +50,7 @@ const struct es_option *cmd_find_option(const char *name) {
 /* Returns 0 for the oldest options, and a greater number for each later release. An abbreviation means the oldest that matches. */
 static unsigned char generation_of(unsigned flags) {
     static const unsigned releases[] = {ES_NEWER,     ES_SINCE_0_3, ES_SINCE_0_4, ES_SINCE_0_5,
-                                        ES_SINCE_1_0, ES_SINCE_1_1, ES_SINCE_1_2};
+                                        ES_SINCE_1_0, ES_SINCE_1_1, ES_SINCE_1_2, ES_SINCE_1_3};
     unsigned char generation = sizeof releases / sizeof *releases;
 
     while (generation > 0 && !(flags & releases[generation - 1]))
@@ -92,12 +93,13 @@ static void prepare(void) {
     }
 }
 
-void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, struct cmd_args *args, int argc,
-                      char **argv) {
+void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, const char *time_action,
+                      struct cmd_args *args, int argc, char **argv) {
     for (const struct es_option_group *g = groups; g && g->title; g++)
         add_options(g->options, newer_groups >> (g - groups) & 1);
     add_options(cmd_help_options, false);
     prepare();
+    table.time_action = time_action;
     *args = (struct cmd_args){.argc = argc, .argv = argv};
     line.args = args;
     optind = 0;
@@ -214,6 +216,18 @@ static void take_bare_number(const struct cmd_args *args) {
     args->argv[at] = new_word("-n", "", word + 1);
 }
 
+/* Takes a word like "-1h" as an operand, if it follows the action that needs a time. */
+static void take_relative_time(const struct cmd_args *args) {
+    char *word = next_word(args);
+
+    if (!table.time_action || table.operands == 0 || strcmp(args->argv[1], table.time_action) != 0)
+        return;
+    if (word && word[0] == '-' && isdigit((unsigned char)word[1])) {
+        args->argv[++table.operands] = word;
+        optind++;
+    }
+}
+
 /* Expands an abbreviation that matches newer options, too, but only one older one. */
 static void expand(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1, matches = 0, oldest = 0, generation = 0;
@@ -276,6 +290,7 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     int answer;
 
     do {
+        take_relative_time(args);
         word = next_word(args);
         take_bare_number(args);
         expand(args);

@@ -32,9 +32,9 @@ enum { CMD_OPT_HELP = 1000, CMD_OPT_VERSION };
 extern const struct es_option cmd_help_options[];
 
 /* Begins with the only command line of the process. `groups`, `args` and `argv` must remain valid. Bit N of `newer_groups`:
- * all options of groups[N] count as ES_NEWER. */
-void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, struct cmd_args *args, int argc,
-                      char **argv);
+ * all options of groups[N] count as ES_NEWER. time_action: as in struct cmd_tool. */
+void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, const char *time_action,
+                      struct cmd_args *args, int argc, char **argv);
 
 /* Returns the next option of the command line. NULL: there is no more, and operands and count are set. Exits 2 on an unknown
  * option. */

@@ -12,7 +12,7 @@ enum { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN }; /* exit sta
 /* The parsed command line. */
 struct sub_request {
     enum sub_action action;
-    bool json, force, all, nagios, exit_status;
+    bool json, force, dry_run, all, nagios, exit_status;
     bool has_max, has_warn;
     uint64_t max, warn;
     struct esdb_query query; /* create: the selector */
@@ -25,7 +25,8 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
 int cmd_sub_exists(esdb *db, const struct sub_request *r, char **names, int count);
 
 int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int count);
-int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count); /* ack, seek */
+int cmd_sub_ack(esdb *db, const struct sub_request *r, char **operands, int count);
+int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int count);
 int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int count);
 
 /* parked list|show|retry|drop NAME [POSITION...] */

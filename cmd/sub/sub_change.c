@@ -1,4 +1,6 @@
 /* sub_change.c: esdb-sub create, ack, seek, remove and parked. */
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "cmd/output/text_table.h"
@@ -9,6 +11,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/subscription/seek.h"
 
 /* With --json, reports what was done. key: of the position that it concerns; NULL: none. */
 static void say(const struct sub_request *r, const char *name, const char *done, const char *key, uint64_t position) {
@@ -78,28 +81,82 @@ static struct es_from parse_seek(const char *text) {
     return from;
 }
 
-int cmd_sub_move(esdb *db, const struct sub_request *r, char **operands, int count) {
-    const char *name = operands[0], *where = operands[count - 1];
-    bool acks = r->action == ACK;
-    uint64_t position = 0;
-    struct es_from from = {0};
+int cmd_sub_ack(esdb *db, const struct sub_request *r, char **operands, int count) {
+    const char *name = operands[0];
+    const uint64_t position = parse_position(operands[count - 1]);
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-
-    if (acks)
-        position = parse_position(where);
-    else
-        from = parse_seek(where);
-
     int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
 
-    if (rc == 0 && acks)
+    if (rc == 0)
         rc = esdb_subscription_ack(s, position, &err);
-    else if (rc == 0 && (rc = cmd_find_from(db, &from, &position, &err)) == 0)
-        rc = esdb_subscription_seek(s, position, r->force ? ESDB_FORCE : 0, &err);
     if (rc == 0 && r->json && (rc = esdb_subscription_info(s, &info, &err)) == 0)
-        say(r, name, acks ? "ack" : "seek", "checkpoint", info.position);
+        say(r, name, "ack", "checkpoint", info.position);
+    esdb_subscription_close(s);
+    return cmd_report(rc, &err);
+}
+
+__attribute__((format(printf, 1, 2))) static void print_line(const char *format, ...) {
+    char text[ES_WARNING_ROOM];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    cmd_out_printf(cmd_stdout(), "%s\n", text);
+}
+
+static void print_effect_record(const char *name, uint64_t position, const struct es_seek_effect *effect,
+                                bool is_held) {
+    struct es_buffer *b = cmd_record();
+
+    es_put_string(b, "name", name);
+    es_put_bool(b, "dry_run", true);
+    es_put_number(b, "previous", effect->previous);
+    es_put_number(b, "checkpoint", position);
+    es_put_number(b, "skipped", effect->skipped);
+    es_put_number(b, "replayed", effect->repeated);
+    es_put_bool(b, "lacks_removed", effect->lacks_removed);
+    es_put_bool(b, "lacks_archived", effect->lacks_archived);
+    es_put_bool(b, "held", is_held);
+    cmd_print_record(b);
+}
+
+static int preview_seek(esdb_subscription *s, const struct sub_request *r, const char *name, const struct es_seek *seek,
+                        struct esdb_error *err) {
+    struct esdb_subscription_info info;
+    struct es_seek_effect effect;
+    int rc = es_seek_preview(s, seek, &effect, err);
+
+    if (rc != 0 || (rc = esdb_subscription_info(s, &info, err)) != 0)
+        return rc;
+    if (r->json) {
+        print_effect_record(name, seek->position, &effect, info.held);
+        return 0;
+    }
+    print_line("%s: would move from position %llu to %llu", name, (unsigned long long)effect.previous,
+               (unsigned long long)seek->position);
+    es_seek_describe(&effect, name, print_line);
+    if (info.held && !r->force)
+        print_line("%s: a process holds it; stop that first, or add --force", name);
+    return 0;
+}
+
+int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int count) {
+    const char *name = operands[0];
+    const struct es_from from = parse_seek(operands[count - 1]);
+    struct es_seek seek = {.epoch_us = from.epoch_us, .flags = r->force ? ESDB_FORCE : 0};
+    struct esdb_error err = {0};
+    esdb_subscription *s = NULL;
+    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
+
+    if (rc == 0)
+        rc = cmd_find_from(db, &from, &seek.position, &err);
+    if (rc == 0 && r->dry_run)
+        rc = preview_seek(s, r, name, &seek, &err);
+    else if (rc == 0 && (rc = es_seek_carry_out(s, &seek, &err)) == 0)
+        say(r, name, "seek", "checkpoint", seek.position);
     esdb_subscription_close(s);
     return cmd_report(rc, &err);
 }

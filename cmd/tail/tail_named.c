@@ -207,6 +207,10 @@ static void advise_repartitioning(esdb *db, const char *name, uint64_t checkpoin
                     ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name), (unsigned long long)checkpoint);
 }
 
+static const char *start_option(void) {
+    return cmd_has("from") ? "--from" : "--since";
+}
+
 /* Explains why the subscription cannot be followed, and what to do. Returns an exit status. */
 static int explain(esdb *db, const struct tail *t, const struct es_follower_state *s) {
     struct esdb_subscription_info info;
@@ -223,6 +227,11 @@ static int explain(esdb *db, const struct tail *t, const struct es_follower_stat
         return report(s->failure, s->err);
     if (s->refusal == ES_REFUSED_SELECTOR) {
         cmd_message("%s: exists with a different selector; use --change to replace it", name);
+        if (t->has_from)
+            cmd_message(
+                "with --change, %s also moves the checkpoint, which skips or replays events; leave it out of that "
+                "run to continue where the subscription is",
+                start_option());
         cmd_message("recorded: %.*s", (int)info.selector.len, info.selector.at);
         if (esdb_selector_write(&t->q, &json, NULL) == 0) {
             cmd_message("given:    %s", json);
@@ -247,7 +256,7 @@ static int set_start(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
 
     o->seek = t->has_from;
-    if (cmd_within_link(0) > 0)
+    if (cmd_within_link(0) > 0 && t->from.epoch_us <= es_clock_us()) /* a future time must get its warning */
         return cmd_report(cmd_find_from(db, &t->from, &o->from_position, &err), &err);
     o->from_position = t->from.position;
     o->from_us = t->from.epoch_us;
@@ -267,7 +276,7 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
         cmd_warn_of_file_names(db, &t->q);
     else if (rc == 0 && t->has_from)
         es_warn(ES_WARN_IGNORED_OPTION, "%s continues at its checkpoint; to move it with %s, add --change", t->name,
-                cmd_has("from") ? "--from" : "--since");
+                start_option());
     esdb_subscription_close(s);
 }
 

@@ -37,6 +37,7 @@ struct es_consumer {
     enum es_refusal refusal;
     esdb_subscription *sub;               /* owned; in a group: the whole, which has no holder; NULL: no checkpoint is
                                            * saved, and the caller sets `cursor` */
+    bool has_created;                     /* the subscription */
     bool shared;                          /* by a group */
     struct es_consumer_group *group;      /* owned; NULL: not shared */
     char *selector;                       /* JSON, of the cursor; owned */
@@ -83,6 +84,11 @@ struct es_consumer {
 
 static inline struct esdb_text es_consumer_name(const struct es_consumer *c) {
     return fmt_text(c->o->name);
+}
+
+/* Returns whether opening moves an existing checkpoint. */
+static inline bool es_consumer_seeks(const struct es_consumer *c) {
+    return c->o->change && c->o->seek && !c->has_created;
 }
 
 static inline bool es_consumer_stopped(const struct es_consumer *c) {

@@ -5,6 +5,7 @@
 #include "libcore/consumer/consumer.h"
 #include "libcore/index/time_search.h"
 #include "libcore/observe/spans.h"
+#include "libcore/subscription/seek.h"
 #include "libcore/subscription/subscription.h"
 
 static int refuse(struct es_consumer *c, enum es_refusal why, int code, const char *text) {
@@ -35,6 +36,7 @@ static int make(struct es_consumer *c) {
         return refuse(c, ES_REFUSED_ABSENT, ESDB_ENOTFOUND, "no such subscription");
     if ((rc = find_start(c, &record.start)) == 0)
         rc = es_sub_create(c->db, es_consumer_name(c), o->query, &record, &c->sub, &c->err);
+    c->has_created = rc == 0;
     if (rc == ESDB_ECONFLICT) { /* created by another process meanwhile */
         c->err = (struct esdb_error){0};
         rc = esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
@@ -69,14 +71,14 @@ static int check_parts(struct es_consumer *c, const struct esdb_subscription_inf
 /* Changes the subscription as requested. It must be held or, if it is partitioned, none of its partitions may be
  * held. */
 static int change(struct es_consumer *c, bool differ) {
-    uint64_t position;
-    int rc = 0;
+    struct es_seek seek = {.epoch_us = c->o->from_us, .query = differ ? c->o->query : NULL};
 
-    if (differ)
-        rc = esdb_subscription_change(c->sub, c->o->query, 0, &c->err);
-    if (rc == 0 && c->o->change && c->o->seek && (rc = find_start(c, &position)) == 0)
-        rc = esdb_subscription_seek(c->sub, position, 0, &c->err);
-    return rc;
+    if (!es_consumer_seeks(c))
+        return differ ? esdb_subscription_change(c->sub, c->o->query, 0, &c->err) : 0;
+
+    int rc = find_start(c, &seek.position);
+
+    return rc != 0 ? rc : es_seek_carry_out(c->sub, &seek, &c->err);
 }
 
 /* Returns whether a lease of another host seems to have expired. */

@@ -1,6 +1,7 @@
 /* list.c: lists subscriptions, and determines their lag. */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/index/stream_names.h"
@@ -70,10 +71,7 @@ static uint64_t time_at(esdb *db, uint64_t position) {
     return epoch_us;
 }
 
-/* Returns the next event that waits: it matches, or the selector fails on it, or it cannot be upcast. Only its stream,
- * position and time are set for sure. *why: the report that came instead of the event; code 0: none. ESDB_ECORRUPT:
- * damage; counting can continue. */
-static int next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *why) {
+int es_sub_next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *why) {
     int rc = ESDB_EINCOMPLETE;
     while (rc == ESDB_EINCOMPLETE) /* what retention has removed no longer waits */
         rc = es_cursor_next_unquoted(cursor, e, why);
@@ -107,14 +105,15 @@ struct member {
 /* Subscriptions with the same selector, ascending by position, whose events are counted with a single cursor. */
 struct counted {
     struct member *member;
-    size_t count, begun;           /* begun: the cursor has reached the positions of this many */
-    uint64_t events;               /* events returned by the cursor */
-    const uint64_t *part_position; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
+    size_t count, begun; /* begun: the cursor has reached the positions of this many */
+    uint64_t events;     /* events returned by the cursor */
+    const struct es_sub_checkpoints
+        *parts; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
 };
 
 /* An event matches: it is the first one for subscriptions that start after the previous event. */
 static void count_event(struct counted *c, const struct esdb_event *e) {
-    while (c->begun < c->count && (c->part_position || c->member[c->begun].sub->state.position <= e->position)) {
+    while (c->begun < c->count && (c->parts || c->member[c->begun].sub->state.position <= e->position)) {
         struct member *m = &c->member[c->begun++];
         m->before = c->events;
         m->lag->position = e->position;
@@ -136,9 +135,8 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     if (rc < 0)
         return rc;
     while (rc == 0 && c->events < max) {
-        rc = next_waiting(db, cursor, &e, &why);
-        if (rc == 0 && c->part_position &&
-            e.position < c->part_position[esdb_partition(e.stream_id, c->member->sub->record.parts) - 1])
+        rc = es_sub_next_waiting(db, cursor, &e, &why);
+        if (rc == 0 && c->parts && e.position < es_sub_checkpoint_of(c->parts, e.stream_id))
             continue;
         if (rc == 0)
             count_event(c, &e);
@@ -154,25 +152,25 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     return rc < 0 ? es_pass_on(err, rc, &why) : 0;
 }
 
-/* Finds the position of each partition, and the lowest of them. */
-static int load_parts(const esdb_subscription *s, uint64_t *position, uint64_t *lowest, struct esdb_error *err) {
-    *lowest = UINT64_MAX;
-    for (uint32_t i = 0; i < s->record.parts; i++) {
-        struct es_sub_state part;
-        int rc = es_sub_load_state(s, i + 1, &part, err);
+int es_sub_load_checkpoints(const esdb_subscription *s, struct es_sub_checkpoints *out, struct esdb_error *err) {
+    struct es_sub_checkpoints c = {.lowest = UINT64_MAX, .count = es_sub_is_divided(s) ? s->record.parts : 1};
+    for (uint32_t i = 0; i < c.count; i++) {
+        struct es_sub_state state = s->state;
+        int rc = es_sub_is_divided(s) ? es_sub_load_state(s, i + 1, &state, err) : 0;
         if (rc < 0)
             return rc;
-        position[i] = part.position;
-        if (part.position < *lowest)
-            *lowest = part.position;
+        c.position[i] = state.position;
+        c.lowest = MIN(c.lowest, state.position);
+        c.highest = MAX(c.highest, state.position);
     }
+    *out = c;
     return 0;
 }
 
 static int count_waiting(struct member *member, size_t count, uint64_t max, struct esdb_error *err) {
     struct counted c = {.member = member, .count = count};
     const esdb_subscription *s = member->sub;
-    uint64_t part_position[ES_SUB_PARTS_MAX];
+    struct es_sub_checkpoints parts = {0};
     esdb_selector *selector;
     int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
     if (rc < 0)
@@ -183,8 +181,9 @@ static int count_waiting(struct member *member, size_t count, uint64_t max, stru
         q.partition = s->part;
         q.partitions = s->record.parts;
     } else if (es_sub_is_divided(s)) {
-        c.part_position = part_position;
-        rc = load_parts(s, part_position, &q.from_position, err);
+        rc = es_sub_load_checkpoints(s, &parts, err);
+        c.parts = &parts;
+        q.from_position = parts.lowest;
     }
     if (rc == 0)
         rc = count_with(&c, &q, max, err);

@@ -8,6 +8,8 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/base/warning.h"
+#include "libcore/filter/syntax/lexer.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/observe/spans.h"
@@ -453,9 +455,7 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
     return rc;
 }
 
-/* Checks the starting position: beyond the end, future events would be skipped without notice. *checked: to a
- * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */
-static int check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err) {
+int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err) {
     uint64_t end;
     int rc = esdb_end_position(s->db, &end, err);
     if (rc == 0 && position > end && (rc = es_sub_catch_up(s, err)) == 0)
@@ -467,20 +467,19 @@ static int check_start(esdb_subscription *s, uint64_t position, uint64_t *checke
                    (unsigned long long)position, (unsigned long long)end);
 }
 
-int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err) {
-    struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
-    int rc = check_start(s, position, &c.checked, err);
-    if (rc == 0)
-        rc = es_parked_next_version(s->db, es_sub_name(s), &c.parked_before_seek, err);
-    return rc < 0 ? rc : intrude(s, &c, err);
-}
-
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
     int rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
     return rc < 0 ? rc : es_parked_drop_all(s->db, es_sub_name(s), err);
 }
 
 /* ---- the selector ---- */
+
+static bool uses_now(struct esdb_text program) {
+    for (struct es_jq_words w = {.rest = program}; es_jq_words_next(&w);)
+        if (es_jq_word_is(w.word, "now") && !es_jq_word_is(es_jq_words_peek(&w), ":"))
+            return true;
+    return false;
+}
 
 /* An invalid query must not be recorded. */
 static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record *record, struct esdb_error *err) {
@@ -490,15 +489,21 @@ static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record 
         return rc;
     esdb_cursor_close(cursor);
     es_warn_of_foreign_names(q);
+    if (q->select.at && uses_now(q->select))
+        es_hint("the condition uses 'now', but each event is tested only once, and one that does not match then is "
+                "passed for good; to act on deadlines, run esdb-read with this condition periodically");
     return esdb_selector_write(q, &record->selector, err);
 }
 
-int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, unsigned flags, struct esdb_error *err) {
+/* Carries out a change whose event also has the selector of `q`. */
+static int replace_selector(esdb_subscription *s, const struct esdb_query *q, struct es_sub_change c,
+                            struct esdb_error *err) {
     struct es_sub_record record = s->record;
     int rc = try_query(s->db, q, &record, err);
     if (rc < 0)
         return rc;
-    rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_CHANGED, .record = &record, .flags = flags}, err);
+    c.record = &record;
+    rc = intrude(s, &c, err);
     if (rc < 0) {
         free(record.selector);
         return rc;
@@ -507,6 +512,25 @@ int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, u
     s->record = record;
     s->record.version = s->state.record;
     return 0;
+}
+
+int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, unsigned flags, struct esdb_error *err) {
+    return replace_selector(s, q, (struct es_sub_change){.kind = ES_SUB_CHANGED, .flags = flags}, err);
+}
+
+int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
+                struct esdb_error *err) {
+    struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
+    int rc = es_sub_check_start(s, position, &c.checked, err);
+    if (rc == 0)
+        rc = es_parked_next_version(s->db, es_sub_name(s), &c.parked_before_seek, err);
+    if (rc < 0)
+        return rc;
+    return q ? replace_selector(s, q, c, err) : intrude(s, &c, err);
+}
+
+int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err) {
+    return es_sub_move(s, NULL, position, flags, err);
 }
 
 int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
@@ -525,7 +549,7 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
     s->record.created_us = es_clock_us();
     s->is_of_fold = record->owner == ES_SUB_OWNER_PROJECTION;
     if (rc == 0)
-        rc = check_start(s, record->start, &s->record.checked, err);
+        rc = es_sub_check_start(s, record->start, &s->record.checked, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
     if (rc == 0) {

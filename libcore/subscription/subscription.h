@@ -150,6 +150,14 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);
 
+/* Checks a starting position: beyond the end, future events would be skipped without notice. *checked: to a
+ * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */
+int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err);
+
+/* As esdb_subscription_seek(). Unless `q` is NULL, the same event replaces the selector, so that both change or neither does. */
+int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
+                struct esdb_error *err);
+
 /* Reads the state again and, for the whole, the record that it refers to. 0, also when there is none (state.version -1). */
 int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
@@ -159,6 +167,25 @@ int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_s
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
 /* Returns one of the lock bytes of a name. */
 uint64_t es_sub_lock_byte(struct esdb_text name, uint32_t byte);
+
+/* ---- list.c ---- */
+
+/* The checkpoint of each partition, or the only one. */
+struct es_sub_checkpoints {
+    uint64_t position[ES_SUB_PARTS_MAX], lowest, highest;
+    uint32_t count;
+};
+
+int es_sub_load_checkpoints(const esdb_subscription *s, struct es_sub_checkpoints *out, struct esdb_error *err);
+
+static inline uint64_t es_sub_checkpoint_of(const struct es_sub_checkpoints *c, struct esdb_text stream_id) {
+    return c->position[c->count > 1 ? esdb_partition(stream_id, c->count) - 1 : 0];
+}
+
+/* Returns the next event that waits: it matches, or the selector fails on it, or it cannot be upcast. Only its stream,
+ * position and time are set for sure. *why: the report that came instead of the event; code 0: none. ESDB_ECORRUPT:
+ * damage; counting can continue. */
+int es_sub_next_waiting(esdb *db, esdb_cursor *cursor, struct esdb_event *e, struct esdb_error *why);
 
 /* ---- owner.c ---- */
 

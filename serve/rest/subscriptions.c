@@ -3,6 +3,7 @@
 #include <sodium.h>
 
 #include "libcore/ops/reader_checks.h"
+#include "libcore/subscription/seek.h"
 #include "serve/auth/sources.h"
 #include "serve/rest/held.h"
 #include "serve/rest/query.h"
@@ -192,7 +193,7 @@ static void renew(struct http_request *r) {
 /* ---- creating ---- */
 
 /* Makes an existing subscription what the request asks for. ESDB_END: it differs, and may not be changed. */
-static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb_query *q, uint64_t start,
+static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb_query *q, struct es_seek seek,
                  struct esdb_error *err) {
     struct esdb_subscription_info info;
     bool differs, seeks = sv_parameter(r, "from");
@@ -207,9 +208,10 @@ static int adapt(struct http_request *r, esdb_subscription *s, const struct esdb
         return differs ? ESDB_END : 0;
     if (differs || seeks)
         sv_release_held(r);
-    if (differs)
-        rc = esdb_subscription_change(s, q, 0, err);
-    return rc == 0 && seeks ? esdb_subscription_seek(s, start, 0, err) : rc;
+    if (!seeks)
+        return differs ? esdb_subscription_change(s, q, 0, err) : 0;
+    seek.query = differs ? q : NULL;
+    return es_seek_carry_out(s, &seek, err);
 }
 
 static void define(struct http_request *r, const struct esdb_query *q, const struct es_from *from, bool exists) {
@@ -224,10 +226,11 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     if (rc == 0 && !exists && (rc = esdb_subscription_create(r->db, name, q, start, 0, false, &s, &err)) == 0)
         r->status = 201;
     else if (rc == 0 && (rc = esdb_subscription_open(r->db, name, 0, &s, &err)) == 0)
-        rc = adapt(r, s, q, start, &err);
+        rc = adapt(r, s, q, (struct es_seek){.position = start, .epoch_us = from->epoch_us}, &err);
     esdb_subscription_close(s);
     if (rc == ESDB_END)
-        sv_problem(r, 409, ES_EXIT_USAGE, "%s: exists with a different selector; --change replaces it", r->names[0]);
+        sv_problem(r, 409, ES_EXIT_USAGE, "%s: exists with a different selector; --change replaces it%s", r->names[0],
+                   sv_parameter(r, "from") ? ", and also moves the checkpoint unless you leave out --from" : "");
     else if (rc == ESDB_EUNAVAILABLE && exists)
         sv_unavailable(r, "%s; " HTTP_HOLDER_ADVICE, err.text);
     else if (rc != 0)
