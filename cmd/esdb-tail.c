@@ -32,6 +32,8 @@ static const struct cmd_tool tool = {
                 "esdb-tail --all --since -1h\n"
                 "# Include notices of erased events\n"
                 "esdb-tail 'orders-*' --from start --erasures --once\n"
+                "# See what a subscription would get, without consuming it\n"
+                "esdb-tail --name mailer 'orders-*' --dry-run\n"
                 "# Catch up and end\n"
                 "esdb-tail --all --from 5000 --once\n"
                 "# Wait for one event, for at most a second\n"
@@ -83,6 +85,8 @@ static void take_named_options(struct tail *t) {
     t->o.consume.change = cmd_has("change");
     t->o.consume.wait = cmd_has("wait");
     t->o.consume.group = cmd_has("group");
+    t->o.is_dry_run = cmd_has("dry-run");
+    t->o.consume.once |= t->o.is_dry_run;
     t->if_free = cmd_has("if-free");
     t->exit_status = cmd_has("exit-status");
     t->pull = cmd_has("pull");
@@ -187,6 +191,8 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (t->o.command.mode == ES_COMMAND_LOOP && cmd_output_given())
         cmd_usage_error("--exec-loop passes one line of JSON for each answer: use --exec, perhaps with --batch, for "
                         "--jq, --output, --fields and -0");
+    if (t->o.is_dry_run) /* it takes the command line of the real run, and prints what that would deliver */
+        t->executes = t->acks_by_stdin = t->pull = false;
 }
 
 static void tell(void *context, const char *text) {
@@ -197,7 +203,7 @@ static void tell(void *context, const char *text) {
 /* A signal is the normal end of a follower, and a subscription continues at its checkpoint. But whoever asked for all events up to
  * the end or a limit must not take a part for the whole. Returns the exit status. */
 static int conclude(const struct tail *t, int status) {
-    bool has_end = t->until_end || (t->o.limit > 0 && !t->name);
+    bool has_end = t->until_end || t->o.is_dry_run || (t->o.limit > 0 && !t->name);
 
     if (has_end && cmd_stopped && cmd_is_served() && status == 0) {
         cmd_message("stopped before the end");
@@ -237,7 +243,8 @@ int main(int argc, char **argv) {
         cmd_exec_format_begin(&t);
     else
         cmd_print_begin();
-    if (!cmd_store_is_remote() && (status = cmd_open_store(t.name ? ESDB_APPEND : ESDB_READ, &db)) != 0)
+    if (!cmd_store_is_remote() &&
+        (status = cmd_open_store(t.name && !t.o.is_dry_run ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
     t.db = db;
     if (db && cmd_tail_follows(&t))

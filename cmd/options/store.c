@@ -56,6 +56,23 @@ const char *cmd_store_directory_if_any(void) {
     return value && is_path(value) ? value : NULL;
 }
 
+/* Returns the directory or the addresses that a value stands for. */
+static const char *resolve(const char *value) {
+    const struct cmd_config_entry *e =
+        is_path(value) || cmd_is_address(value) ? NULL : cmd_config_store_entry(value, NULL);
+
+    return e ? e->value : value;
+}
+
+bool cmd_store_is(const char *value) {
+    const char *own = chosen() ? resolve(chosen()) : "", *other = resolve(value);
+    struct stat a, b;
+
+    if (stat(own, &a) == 0 && stat(other, &b) == 0)
+        return a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+    return strcmp(own, other) == 0;
+}
+
 /* Looks the store up once. A directory takes precedence over a name or an address. */
 static const struct place *find_store(void) {
     static struct place p;

@@ -18,6 +18,9 @@ struct cmd_config_source;
 const struct cmd_config_entry *cmd_store_entry(const struct cmd_config_source **source);
 const char *cmd_store_directory_if_any(void);
 
+/* Returns whether a value like that of -S names the same directory, or the same addresses. */
+bool cmd_store_is(const char *value);
+
 /* Returns what to call an open store in the output: its path, or the address that a client knows it by. */
 const char *cmd_store_label(const esdb *db);
 

@@ -73,21 +73,6 @@ int cmd_link_admit(const char *reader, uint64_t read_us) {
     return esdb_exit_status(rc);
 }
 
-void cmd_link_check_subscription(const char *name) {
-    struct esdb_subscription_info info;
-    struct esdb_query own;
-    esdb_subscription *s;
-
-    if (!loaded)
-        return;
-    esdb_link_query(loaded, &own);
-    if (own.from_version == 0 || esdb_subscription_open(db, fmt_text(name), 0, &s, NULL) != 0)
-        return;
-    if (esdb_subscription_info(s, &info, NULL) == 0 && info.saved_us < es_link_created_us(loaded))
-        (void)cmd_link_admit(name, info.saved_us); /* it notes no link; an earlier time stands for one */
-    esdb_subscription_close(s);
-}
-
 void cmd_link_watch(void) {
     struct esdb_error err = {0};
 

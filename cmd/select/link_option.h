@@ -17,8 +17,6 @@ uint64_t cmd_link_created_us(void);
 
 /* es_link_check_reader() for the selected link. Prints the message, and returns an exit status. */
 int cmd_link_admit(const char *reader, uint64_t read_us);
-/* The same for a subscription, if the link has a program. Another selection is refused when it is opened. */
-void cmd_link_check_subscription(const char *name);
 
 /* es_followed_link_check() for the selected link: reports that, and sets cmd_stopped. The second function then returns the exit status. */
 void cmd_link_watch(void);

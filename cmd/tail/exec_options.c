@@ -34,7 +34,14 @@ static void take_settings(struct es_follower_options *o) {
 static void pass_store_on(void) {
     const char *inherited = getenv("ESDB_STORE"), *directory = cmd_store_directory_if_any();
 
-    if (!cmd_store_given() || (inherited && *inherited) || cmd_config_value("defaults.store"))
+    if (inherited && *inherited) {
+        if (es_is_watched() && !cmd_store_is(inherited))
+            es_hint("the command inherits ESDB_STORE, so the tools in it use %s, not the store of -S; to change that, "
+                    "set ESDB_STORE instead of giving -S",
+                    inherited);
+        return;
+    }
+    if (!cmd_store_given() || cmd_config_value("defaults.store"))
         return;
 
     char *absolute = directory ? realpath(directory, NULL) : NULL;

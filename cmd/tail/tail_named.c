@@ -121,7 +121,8 @@ static int deliver(struct tail *t, struct es_follower *f) {
     int of_commands = 0;
 
     t->follower = f;
-    cmd_transform_keep_failures();
+    if (!t->o.is_dry_run)
+        cmd_transform_keep_failures();
     if (t->executes)
         of_commands = cmd_tail_run_commands(t, f);
     else if (t->acks_by_stdin || t->pull)
@@ -150,7 +151,7 @@ static int deliver(struct tail *t, struct es_follower *f) {
 /* A group's lease is not one member's to give up, and what standard input says belongs to one run. These stay with their node as
  * long as the lease lasts. */
 static void prepare_to_move(struct tail *t, esdb_subscription *held) {
-    if (t->o.consume.group || t->acks_by_stdin || t->pull)
+    if (t->o.consume.group || t->acks_by_stdin || t->pull || t->o.is_dry_run)
         return;
     cmd_lease_send_claim(held);
     t->may_leave = cmd_tail_leave_with_node(t->db);
@@ -323,9 +324,6 @@ static bool hold_and_follow(esdb *db, struct tail *t, int *status) {
 int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_bookmark sent;
     bool was_sent = false;
-
-    cmd_link_check_subscription(t->name);
-
     int status = set_start(db, t);
 
     if (status == 0 && cmd_is_served())
@@ -338,7 +336,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         warn_of_slips(db, t);
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
-    if (cmd_is_served() && !t->executes && !t->acks_by_stdin)
+    if (cmd_is_served() && !t->executes && !t->acks_by_stdin && !t->o.is_dry_run)
         cmd_served_confirm_output();
     t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};
     t->o.parking.stays_stopped = stays_stopped();

@@ -104,7 +104,7 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "CURSOR_FILE", t->cursor_file);
     cmd_add_variable(&request, "CURSOR", f->has_cursor ? f->cursor : NULL);
     cmd_add_variable(&request, "CLAIM", f->claim[0] ? f->claim : NULL);
-    if (t->executes)
+    if (t->o.command.mode != ES_COMMAND_NONE)
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "STAY_STOPPED", f->is_established ? NULL : getenv("ESDB_STAY_STOPPED"));
@@ -173,6 +173,8 @@ static int follow_once(struct following *f) {
 static bool is_worth_another(const struct following *f, int rc) {
     if (!f->can_continue || (f->is_established && (f->t->acks_by_stdin || f->t->pull)))
         return false; /* what standard input says belongs to the run that is lost */
+    if (f->is_established && f->t->o.is_dry_run)
+        return false; /* it would print the same events again */
     if (cmd_run_is_out_of_reach(&f->run))
         return false;
     if (rc == ESDB_END)

@@ -32,6 +32,7 @@ struct es_consumer {
     struct es_consumer_hooks hooks;
     struct es_claim given_up; /* on another node; not for a group, whose members share a lease */
     uint64_t limit;           /* it ends after this many events; 0: none. Not for a group */
+    bool is_dry_run;          /* it is opened by es_preview_open() */
 
     struct esdb_error err;
     enum es_refusal refusal;
@@ -63,6 +64,13 @@ struct es_consumer {
     bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
     uint64_t known_parked; /* then: the records of "$parked:NAME" before this version are older than that wait */
     struct es_recorded_answers recorded; /* by an earlier holder */
+
+    /* The link whose copies it reads, if it selects nothing else. */
+    struct es_consumer_link {
+        char name[ESDB_LINK_NAME_MAX + 1]; /* "": none */
+        uint64_t created_us;               /* of the newest link of that name that it knows; 0: none */
+        uint64_t checked;                  /* no newer one was created before this position */
+    } link;
 
     uint64_t examined;   /* es_consumer_save_passed() has looked at the events before this position */
     uint64_t passing_ms; /* when it first saw that later ones were passed; 0: none were */
@@ -116,6 +124,12 @@ static inline void es_consumer_show_alive(const struct es_consumer *c, int *time
  * an error, too. ESDB_ENOTFOUND, ESDB_EUSAGE with `refusal`: `sub` is open, unless there is none. */
 int es_consumer_open(struct es_consumer *c);
 void es_consumer_close(struct es_consumer *c); /* does not save the checkpoint */
+
+/* The first step of opening: sets `sub` to the whole subscription, and checks the request against it. Sets *differ if its selector
+ * is to be replaced. */
+int es_consumer_find(struct es_consumer *c, bool *differ);
+/* Finds the position at which the request lets a new or moved subscription begin. */
+int es_consumer_find_start(struct es_consumer *c, uint64_t *position);
 
 /* Calls take() until the subscription is held or joined, or cannot be. Waits for other holders if requested, and for a
  * lease of another host that seems to have expired. */
@@ -199,6 +213,13 @@ int es_consumer_print(struct es_consumer *c, const struct es_printer *p);
 
 /* Saves the checkpoint from time to time if it holds back events before `position` that the filters have rejected. */
 int es_consumer_save_passed(struct es_consumer *c, uint64_t position);
+
+/* ---- links that start over (consumer_link.c). Both functions return ESDB_EINCOMPLETE for a strict consumer after a warning ---- */
+
+/* Sets `link`, and warns if that was created again since the last run. Call before anything is written. */
+int es_consumer_recall_link(struct es_consumer *c, const struct esdb_subscription_info *info);
+/* Warns if it was created again before the event at this position. */
+int es_consumer_check_link(struct es_consumer *c, uint64_t position);
 
 /* ---- reports of the cursor (consumer_reports.c) ---- */
 

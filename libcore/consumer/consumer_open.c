@@ -15,7 +15,7 @@ static int refuse(struct es_consumer *c, enum es_refusal why, int code, const ch
     return es_fail(&c->err, code, "%s: %s", c->o->name, text);
 }
 
-static int find_start(struct es_consumer *c, uint64_t *position) {
+int es_consumer_find_start(struct es_consumer *c, uint64_t *position) {
     if (c->o->from_us > 0)
         return es_find_time(c->db, c->o->from_us, position, &c->err);
     if (c->o->from_position == ESDB_FROM_END)
@@ -34,7 +34,11 @@ static int make(struct es_consumer *c) {
 
     if (!o->query)
         return refuse(c, ES_REFUSED_ABSENT, ESDB_ENOTFOUND, "no such subscription");
-    if ((rc = find_start(c, &record.start)) == 0)
+    if ((rc = es_consumer_find_start(c, &record.start)) != 0)
+        return rc;
+    if (c->is_dry_run)
+        rc = es_sub_draft(c->db, es_consumer_name(c), o->query, &record, &c->sub, &c->err);
+    else
         rc = es_sub_create(c->db, es_consumer_name(c), o->query, &record, &c->sub, &c->err);
     c->has_created = rc == 0;
     if (rc == ESDB_ECONFLICT) { /* created by another process meanwhile */
@@ -76,7 +80,7 @@ static int change(struct es_consumer *c, bool differ) {
     if (!es_consumer_seeks(c))
         return differ ? esdb_subscription_change(c->sub, c->o->query, 0, &c->err) : 0;
 
-    int rc = find_start(c, &seek.position);
+    int rc = es_consumer_find_start(c, &seek.position);
 
     return rc != 0 ? rc : es_seek_carry_out(c->sub, &seek, &c->err);
 }
@@ -94,6 +98,7 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
 
     esdb_subscription_set_lease(c->sub, c->o->lease_ms);
     c->sub->given_up = c->given_up;
+    c->sub->link_us = c->link.created_us;
     rc = take(c->sub, 0, &c->err);
     while (rc == ESDB_EUNAVAILABLE && !es_consumer_stopped(c) && (c->o->wait || is_lapsing(c))) {
         int timeout_ms = ES_CONSUMER_SLICE_MS;
@@ -142,9 +147,8 @@ static int open_existing(struct es_consumer *c) {
     return esdb_subscription_open(c->db, es_consumer_name(c), 0, &c->sub, &c->err);
 }
 
-static int begin(struct es_consumer *c) {
+int es_consumer_find(struct es_consumer *c, bool *differ) {
     struct esdb_subscription_info info;
-    bool differ = false, divided;
     int rc = open_existing(c);
 
     if (rc == ESDB_ENOTFOUND) {
@@ -154,9 +158,16 @@ static int begin(struct es_consumer *c) {
     if (rc == 0)
         rc = esdb_subscription_info(c->sub, &info, &c->err);
     if (rc == 0 && c->o->query)
-        rc = compare(c, &info, &differ);
+        rc = compare(c, &info, differ);
     if (rc == 0)
         rc = check_parts(c, &info);
+    return rc != 0 ? rc : es_consumer_recall_link(c, &info);
+}
+
+static int begin(struct es_consumer *c) {
+    bool differ = false, divided;
+    int rc = es_consumer_find(c, &differ);
+
     if (rc == 0 && c->o->wait)
         rc = es_consumer_note_parked(c);
     divided = c->shared || c->o->partitions;

@@ -16,6 +16,7 @@
 #include "libcore/base/error.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/observe/spans.h"
+#include "libcore/subscription/subscription.h"
 
 #define DROPPED_MAX 10000 /* positions recorded by one event */
 #define STEP_MAX 10000    /* events that the scout examines in one call */
@@ -312,6 +313,8 @@ static int save_with_dropped(struct es_consumer *c, esdb_subscription *sub, uint
 
 int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
                   const struct esdb_subscription_counts *more, unsigned flags) {
+    sub->link_us = c->link.created_us;
+
     int rc = es_queue_dropped_of(c, part) ? save_with_dropped(c, sub, part, position, more)
                                           : esdb_subscription_save(sub, position, more, flags, &c->err);
 

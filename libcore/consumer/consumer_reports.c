@@ -139,6 +139,13 @@ static int take_report(struct es_consumer *c, int rc) {
     return rc;
 }
 
+/* Keeps the checkpoint before an event that the cursor has passed, and that a failure has left unsettled. */
+static void stay_before(struct es_consumer *c, const struct esdb_event *e, int rc) {
+    es_fail(&c->err, rc, "%s", c->o->name);
+    c->stuck = c->err;
+    c->stuck.offset = e->position;
+}
+
 int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
     const bool is_strict = es_consumer_is_strict(c);
     const uint64_t before = is_strict ? es_consumer_position(c) : 0;
@@ -151,6 +158,8 @@ int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
         return ESDB_EINCOMPLETE;
     if (rc == ESDB_EINCOMPLETE || rc == ESDB_ESELECT || rc == ESDB_EINVALID || rc == ESDB_ECORRUPT)
         return take_report(c, rc);
+    if (rc == 0 && (rc = es_consumer_check_link(c, e->position)) != 0)
+        stay_before(c, e, rc);
     return rc;
 }
 
@@ -165,9 +174,7 @@ int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *
     int rc = es_consumer_park_undelivered(c, e, fmt_text(c->failed_select.text));
 
     if (rc < 0) {
-        es_fail(&c->err, rc, "%s", c->o->name);
-        c->stuck = c->err;
-        c->stuck.offset = e->position;
+        stay_before(c, e, rc);
         return rc;
     }
     es_consumer_settle(c, e->stream_id, e->position);

@@ -5,6 +5,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/status.h"
 #include "libcore/consumer/commands.h"
+#include "libcore/consumer/preview.h"
 
 struct es_follower {
     struct esdb_consumer t;
@@ -39,6 +40,7 @@ static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_opti
                                         .hooks = o->hooks,
                                         .given_up = o->given_up,
                                         .limit = o->limit,
+                                        .is_dry_run = o->is_dry_run,
                                         .cursor = o->cursor},
                                   .max = o->queue.max,
                                   .backoff_max_ms = o->backoff_max_ms,
@@ -51,6 +53,10 @@ struct es_follower *es_follower_open(esdb *db, const struct es_follower_options 
     if (!f)
         return NULL;
     *f = (struct es_follower){.t = consumer_for(db, o), .o = o};
+    if (o->is_dry_run) {
+        note(f, es_preview_open(&f->t.c));
+        return f;
+    }
     if (has_commands(f))
         f->t.max = es_command_in_flight(&o->command, o->has_queue_max ? o->queue.max : 0);
     note(f, es_pull_open(&f->t, has_commands(f) ? es_command_lanes(&o->command) : 0));
@@ -87,6 +93,8 @@ int es_follower_save_last(struct es_follower *f, struct esdb_error *err) {
     struct es_consumer *c = &f->t.c;
     int status = esdb_exit_status(f->failure);
 
+    if (c->is_dry_run)
+        return 0;
     if (status == ES_EXIT_UNAVAILABLE || status == ES_EXIT_NOT_FOUND) /* it was taken over, or removed */
         return 0;
     if (c->stuck.code == ESDB_EINCOMPLETE) /* at a doubt; what came before it is done */
@@ -129,6 +137,10 @@ static void print_one_by_one(struct es_follower *f, const struct es_printer *p) 
 }
 
 void es_follower_print(struct es_follower *f, const struct es_printer *p) {
+    if (f->o->is_dry_run) {
+        note(f, es_preview_print(&f->t.c, p, &f->t.has_stopped));
+        return;
+    }
     if (f->t.c.parking.mode != ES_PARK_EVENT) {
         print_one_by_one(f, p);
         return;

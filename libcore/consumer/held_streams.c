@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
+#include "libcore/query/erasure_notice.h"
+#include "libcore/query/hidden.h"
 #include "libcore/subscription/parked.h"
 
 struct es_held {
@@ -63,6 +65,14 @@ void es_held_remove(struct es_held_streams *h, struct esdb_text stream_id, uint6
 
 bool es_held_before(const struct es_held_streams *h, struct esdb_text stream_id, uint64_t position) {
     return find(h, stream_id, position) > find(h, stream_id, 0);
+}
+
+/* The notice of an erasure overtakes parked events, so that the consumer does not keep erased data for as long as those wait.
+ * That is safe, because what it concerns can never be delivered again. */
+bool es_held_blocks(const struct es_held_streams *h, const struct es_consumer *c, struct esdb_text stream_id,
+                    struct esdb_text event_type, uint64_t position) {
+    return es_held_before(h, stream_id, position) &&
+           !(es_cursor_gives_notices(c->cursor) && es_is_notice_type(event_type));
 }
 
 int es_held_load(struct es_held_streams *h, struct es_consumer *c) {

@@ -22,4 +22,8 @@ void es_held_remove(struct es_held_streams *h, struct esdb_text stream_id, uint6
 /* Returns whether an event of this stream before `position` is parked. */
 bool es_held_before(const struct es_held_streams *h, struct esdb_text stream_id, uint64_t position);
 
+/* Returns whether an event must be parked for that reason. */
+bool es_held_blocks(const struct es_held_streams *h, const struct es_consumer *c, struct esdb_text stream_id,
+                    struct esdb_text event_type, uint64_t position);
+
 #endif

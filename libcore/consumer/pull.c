@@ -6,8 +6,6 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
-#include "libcore/query/erasure_notice.h"
-#include "libcore/query/hidden.h"
 #include "libcore/subscription/parked.h"
 
 enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
@@ -483,13 +481,6 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
     return rc;
 }
 
-/* The notice of an erasure overtakes parked events, so that the consumer does not keep erased data for as long as those wait.
- * That is safe, because what it concerns can never be delivered again. */
-static bool is_held(const struct esdb_consumer *t, const struct es_delivery *d) {
-    return es_held_before(&t->held, d->stream_id, d->position) &&
-           !(es_cursor_gives_notices(t->c.cursor) && es_is_notice_type(d->event_type));
-}
-
 /* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
 static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
     uint64_t erasures;
@@ -562,7 +553,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             rc = bring_one(t, client, &fresh, e);
             continue;
         }
-        if (is_held(t, d)) {
+        if (es_held_blocks(&t->held, &t->c, d->stream_id, d->event_type, d->position)) {
             rc = pass_held(t, d);
             continue;
         }

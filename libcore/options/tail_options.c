@@ -32,6 +32,8 @@ const struct es_option es_tail_named_options[] = {
     {0, "change", NULL, "replace the subscription's streams and filters and, with --from, its position",
      .flags = ES_REMOTE, .rest_help = "replace the selector of an existing one, and with from its position",
      .other_names = "--reset --reset-offsets --replay --rewind --restart --force"},
+    {0, "dry-run", NULL, "print the events that wait, and stop; change nothing, and run no command",
+     .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .other_names = "--peek --preview --no-ack --no-commit"},
     {0, "group", NULL, "share the subscription with other processes that use --group", .flags = ES_BY_ADDRESS},
     {0, "wait", NULL, "if another process holds it, wait instead of exiting with status 6", .flags = ES_BY_ADDRESS},
     {0, "if-free", NULL, "if another process holds it, exit 0 without a message; for cron",

@@ -78,6 +78,8 @@ void es_sub_encode(struct es_buffer *b, const struct es_sub_state *s, const stru
     es_put_number(b, "checked", s->checked);
     if (s->parked_before_seek)
         es_put_number(b, "parked_before_seek", s->parked_before_seek);
+    if (s->link_us)
+        es_put_number(b, "link_us", s->link_us);
     put_holder(b, s);
     if (s->lease.node)
         put_lease(b, &s->lease);
@@ -150,6 +152,7 @@ bool es_sub_decode(const struct esdb_event *e, struct es_sub_state *out) {
     }
     s.checked = find_checked(e);
     (void)es_json_number(data, "parked_before_seek", &s.parked_before_seek);
+    (void)es_json_number(data, "link_us", &s.link_us);
     find_lease(data, &s);
     (void)es_json_number(counts, "delivered", &s.counts.delivered);
     (void)es_json_number(counts, "retried", &s.counts.retried);

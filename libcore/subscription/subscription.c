@@ -533,8 +533,8 @@ int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned fla
     return es_sub_move(s, NULL, position, flags, err);
 }
 
-int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
-                  esdb_subscription **out, struct esdb_error *err) {
+int es_sub_draft(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+                 esdb_subscription **out, struct esdb_error *err) {
     esdb_subscription *s;
     if (record->parts > ES_SUB_PARTS_MAX)
         return es_fail(err, ESDB_EUSAGE, "a subscription can have at most %u partitions, not %u", ES_SUB_PARTS_MAX,
@@ -552,11 +552,23 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
         rc = es_sub_check_start(s, record->start, &s->record.checked, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
-    if (rc == 0) {
-        struct es_sub_state next = {
-            .kind = ES_SUB_CREATED, .position = record->start, .checked = s->record.checked, .epoch = s->state.epoch};
-        rc = es_sub_write_state(s, &next, &s->record, NULL, err);
+    if (rc < 0) {
+        esdb_subscription_close(s);
+        return rc;
     }
+    *out = s;
+    return 0;
+}
+
+int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+                  esdb_subscription **out, struct esdb_error *err) {
+    esdb_subscription *s = NULL;
+    int rc = es_sub_draft(db, name, q, record, &s, err);
+    if (!s)
+        return rc;
+    struct es_sub_state next = {
+        .kind = ES_SUB_CREATED, .position = record->start, .checked = s->record.checked, .epoch = s->state.epoch};
+    rc = es_sub_write_state(s, &next, &s->record, NULL, err);
     bool is_overtaken = rc == ES_SUB_OVERTAKEN;
     if (rc >= 0)
         rc = es_sub_catch_up(s, err);

@@ -61,6 +61,7 @@ struct es_sub_state {
     char host[65];     /* "": no holder */
     uint64_t pid, since_us;
     uint64_t parked_before_seek; /* lower versions of "$parked:NAME" are older than the last seek */
+    uint64_t link_us;            /* when the link was created whose copies it reads; 0: unknown, or it reads none */
     struct es_sub_lease lease;
     struct esdb_subscription_counts counts;
 };
@@ -91,6 +92,7 @@ struct esdb_subscription {
     uint64_t looked_until; /* no user's event lies between state.position and this */
     bool is_of_fold;       /* the handle is that of a projection's run */
     uint64_t checked;      /* for the next state, if that is more than state.checked */
+    uint64_t link_us;      /* for the next state, unless it is 0 */
     bool has_warned;       /* of a removal, so that the next state must be written */
     bool held, claimed;
     bool leases; /* the holder's events start a lease */
@@ -146,6 +148,9 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out);
 /* As esdb_subscription_create(). `record` has no selector. */
 int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
                   esdb_subscription **out, struct esdb_error *err);
+/* Makes the same checks and writes nothing. *out has the record, but no state of its own. */
+int es_sub_draft(esdb *db, struct esdb_text name, const struct esdb_query *q, const struct es_sub_record *record,
+                 esdb_subscription **out, struct esdb_error *err);
 /* Creates the subscription of a projection. *out has is_of_fold. */
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);

@@ -81,6 +81,8 @@ struct es_sub_state es_sub_follow_up(const esdb_subscription *s, enum es_sub_kin
     struct es_sub_state next = s->state;
     next.kind = kind;
     next.checked = es_sub_checked(s);
+    if (s->link_us)
+        next.link_us = s->link_us;
     if (s->held && !s->claimed)
         es_sub_put_claim(&next);
     es_sub_lease_follow_up(s, &next);
@@ -102,6 +104,8 @@ void es_sub_apply(const struct es_sub_change *c, struct es_sub_state *next) {
         next->checked = c->checked;
         next->parked_before_seek = c->parked_before_seek;
     }
+    if (c->moves || c->record || c->kind == ES_SUB_ACKED) /* somebody has decided how it goes on */
+        next->link_us = 0;
     if (c->frees)
         next->lease.ms = 0;
 }

@@ -1,0 +1,195 @@
+#include "libcore/consumer/preview.h"
+
+#include <stdlib.h>
+
+#include "libcore/consumer/held_streams.h"
+#include "libcore/consumer/rereader.h"
+#include "libcore/subscription/parked.h"
+#include "libcore/subscription/subscription.h"
+
+/* ---- opening ---- */
+
+static bool starts_anew(const struct es_consumer *c) {
+    return c->has_created || es_consumer_seeks(c);
+}
+
+/* Gives the handle the state that the run would write. All partitions then have the same one, so it stands for them. */
+static int assume_start(struct es_consumer *c) {
+    struct es_sub_state *state = &c->sub->state;
+    int rc = es_consumer_find_start(c, &state->position);
+
+    c->sub->record.parts = 0;
+    state->parked_before_seek = UINT64_MAX;
+    return rc != 0 ? rc : es_sub_check_start(c->sub, state->position, &state->checked, &c->err);
+}
+
+static int check_partitions_for_removals(struct es_consumer *c) {
+    int rc = 0;
+
+    for (uint32_t part = 1; rc == 0 && part <= c->sub->record.parts; part++) {
+        esdb_subscription *sub = NULL;
+
+        if (!c->shared && part != c->o->partition)
+            continue;
+        if ((rc = esdb_subscription_open(c->db, es_consumer_name(c), part, &sub, &c->err)) == 0)
+            rc = es_consumer_check_checkpoint(c, sub, sub->state.position);
+        esdb_subscription_close(sub);
+    }
+    c->may_be_overtaken = false;
+    return rc;
+}
+
+int es_preview_open(struct es_consumer *c) {
+    struct esdb_subscription_info info;
+    bool differ = false;
+    int rc = es_consumer_find(c, &differ);
+
+    if (rc == 0)
+        rc = es_sub_check_owner(c->sub, &c->err);
+    if (rc == 0 && starts_anew(c))
+        rc = assume_start(c);
+    if (rc != 0 || (rc = esdb_subscription_info(c->sub, &info, &c->err)) != 0)
+        return rc;
+    if (c->parking.origin == ES_PARKING_RECALLED)
+        c->parking.mode = es_sub_park_mode(c->sub);
+    c->saved = info.position;
+    c->queueing = (struct es_queue_options){0}; /* events that already wait are never dropped */
+    rc = differ ? esdb_selector_write(c->o->query, &c->selector, &c->err) : es_consumer_take_selector(c, &info);
+    if (rc == 0 && !differ && !starts_anew(c) && info.parts == 0)
+        rc = es_recorded_load(c);
+    if (rc == 0)
+        rc = es_consumer_open_cursor(c, info.position);
+    return rc == 0 && info.parts > 0 ? check_partitions_for_removals(c) : rc;
+}
+
+/* ---- printing ---- */
+
+struct preview {
+    struct es_consumer *c;
+    const struct es_printer *printer;
+    struct es_sub_checkpoints checkpoints;
+    struct es_held_streams held;
+    struct esdb_parked_entry *parked; /* owned; `retry` is cleared when an event has had its turn */
+    size_t parked_count, parked_passed;
+    uint64_t held_back; /* events that would be parked behind an earlier one of their stream */
+    bool has_stopped;
+};
+
+static bool goes_on(const struct preview *v) {
+    return !v->has_stopped && !es_consumer_stopped(v->c) && !es_consumer_is_at_limit(v->c);
+}
+
+static int show(struct preview *v, const struct esdb_event *e) {
+    struct es_consumer *c = v->c;
+
+    c->taken++;
+    c->settled++;
+    es_held_remove(&v->held, e->stream_id, e->position);
+    if (es_held_blocks(&v->held, c, e->stream_id, e->event_type, e->position)) {
+        v->held_back++;
+        return 0;
+    }
+
+    int rc = v->printer->print(c->hooks.context, e);
+
+    return rc != 0 ? rc : es_consumer_stop_if_in_doubt(c, e->position);
+}
+
+static int show_retry(struct preview *v, struct es_rereader *reader, const struct esdb_parked *p) {
+    struct esdb_event e;
+    int rc = es_consumer_read_retry(v->c, reader, p, &e);
+
+    if (rc == ESDB_END)
+        es_consumer_tell(v->c, "position %llu " ES_RETRY_IS_GONE, (unsigned long long)p->position);
+    return rc == 0 ? show(v, &e) : rc;
+}
+
+static bool is_due(const struct preview *v, const struct esdb_parked *p, bool is_at_end) {
+    if (!es_consumer_serves(v->c, p->stream_id))
+        return false;
+    return is_at_end || !es_replay_will_reach(v->c, p, es_sub_checkpoint_of(&v->checkpoints, p->stream_id));
+}
+
+static int show_retries(struct preview *v, bool is_at_end) {
+    struct es_consumer *c = v->c;
+    struct es_rereader reader = {0};
+    int rc = 0;
+
+    for (size_t i = 0; rc >= 0 && i < v->parked_count && goes_on(v); i++) {
+        struct esdb_parked p;
+        char *texts = NULL;
+
+        if (!v->parked[i].retry)
+            continue;
+        rc = esdb_parked_get(c->db, es_consumer_name(c), &v->parked[i], &p, &texts, &c->err);
+        if (rc == 0 && is_due(v, &p, is_at_end)) {
+            v->parked[i].retry = false;
+            rc = show_retry(v, &reader, &p);
+        }
+        free(texts);
+    }
+    es_rereader_release(&reader);
+    return rc < 0 ? rc : 0;
+}
+
+static void cancel_retry(struct preview *v, uint64_t position) {
+    for (; v->parked_passed < v->parked_count && v->parked[v->parked_passed].position <= position; v->parked_passed++)
+        if (v->parked[v->parked_passed].position == position)
+            v->parked[v->parked_passed].retry = false;
+}
+
+static int pass_unselected(struct preview *v, const struct esdb_event *e) {
+    struct es_consumer *c = v->c;
+
+    c->settled++;
+    es_consumer_tell(c, "would not deliver an event of %s", c->failed_select.text);
+    if (es_follows_from_parking(e->stream_id))
+        return 0;
+    v->has_stopped = c->parking.mode == ES_PARK_STOP;
+    return c->parking.mode == ES_PARK_STREAM ? es_held_add(&v->held, e->stream_id, e->position) : 0;
+}
+
+static int show_waiting(struct preview *v) {
+    struct es_consumer *c = v->c;
+    struct esdb_event e;
+    int rc = 0;
+
+    while (rc >= 0 && rc != ESDB_END && goes_on(v)) {
+        rc = es_consumer_fetch(c, &e);
+        if (rc != 0 || e.position < es_sub_checkpoint_of(&v->checkpoints, e.stream_id) ||
+            es_recorded_of(&c->recorded, &e) == ES_RECORDED_SETTLED)
+            continue;
+        cancel_retry(v, e.position);
+        rc = c->failed_select.code != 0 ? pass_unselected(v, &e) : show(v, &e);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+static int show_all(struct preview *v) {
+    struct es_consumer *c = v->c;
+    int rc = c->parking.mode == ES_PARK_STREAM ? es_held_load(&v->held, c)
+                                               : es_consumer_check_overtaking(c, &v->has_stopped);
+
+    if (rc == 0 && c->parking.mode != ES_PARK_EVENT) /* where order matters, retries go first */
+        rc = show_retries(v, false);
+    if (rc == 0)
+        rc = show_waiting(v);
+    return rc != 0 ? rc : show_retries(v, true);
+}
+
+int es_preview_print(struct es_consumer *c, const struct es_printer *printer, bool *has_stopped) {
+    struct preview v = {.c = c, .printer = printer};
+    int rc = es_sub_load_checkpoints(c->sub, &v.checkpoints, &c->err);
+
+    if (rc == 0)
+        rc = esdb_parked_list(c->db, es_consumer_name(c), &v.parked, &v.parked_count, &c->err);
+    if (rc == 0)
+        rc = show_all(&v);
+    if (v.held_back > 0)
+        es_consumer_tell(c, "would park %llu event%s behind parked ones of the same stream, because of --park stream",
+                         (unsigned long long)v.held_back, v.held_back == 1 ? "" : "s");
+    *has_stopped = v.has_stopped;
+    es_held_release(&v.held);
+    free(v.parked);
+    return rc;
+}
