@@ -334,6 +334,8 @@ static bool keep_looking(struct run *r, bool follows) {
             r->importer.reports.lasting_status = 0;
             goes_on = look_at_files(r, now_us);
             note_status(&r->importer, find_obstacle(&r->importer, goes_on, follows));
+            if (goes_on && looked_ms == 0 && !cmd_has("dry-run"))
+                es_import_hint_at_deletion(r->importer.db, &r->importer.options, &r->importer.a->dialect);
             looked_ms = es_monotonic_ms();
         }
         cmd_logs_release(&r->logs);

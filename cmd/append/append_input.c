@@ -453,6 +453,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         note_status(a, db, rc != 0 ? esdb_exit_status(rc) : r.status);
     if (rc == 0 && options.source.at && result.events > 0)
         cmd_check_reused_source(&options, r.input_hash);
+    if (rc == 0 && r.status == 0 && !a->cut)
+        es_import_hint_at_deletion(db, &options, &a->dialect);
     summarize(&r, &result);
     free(r.first);
     return conclude(&r, rc, &result, &err);

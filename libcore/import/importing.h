@@ -32,6 +32,10 @@ int es_import_check_sorting(const struct esdb_import_options *o, struct esdb_tex
  * input. */
 void es_import_sort(esdb_import *i, const struct es_sorting *sorting);
 
+/* Call it after an import has succeeded. Gives a hint if it has saved progress, and o->stream_id is still deleted. `db` may
+ * be NULL without o->resume. */
+void es_import_hint_at_deletion(esdb *db, const struct esdb_import_options *o, const struct es_dialect *dialect);
+
 /* Says that the input is a regular file on standard input, which is then synced before `resume` records a position in it. */
 void es_import_sync_standard_input(esdb_import *i);
 
