@@ -257,11 +257,9 @@ static void note(struct es_batch_stream *s, const struct lookup *l, bool first, 
         out->epoch_us = l->event.epoch_us;
 }
 
-static int only_some(uint32_t found, uint32_t count, struct esdb_error *err) {
-    return es_fail(err, ESDB_ECONFLICT,
-                   "%u of %u events of the frame already exist, but the others do not (--skip-known skips them, and so "
-                   "does --batch 1)",
-                   found, count);
+static int only_some(uint32_t found, uint32_t count, const char *advice, struct esdb_error *err) {
+    return es_fail(err, ESDB_ECONFLICT, "%u of %u events of the frame already exist, but the others do not (%s)", found,
+                   count, advice);
 }
 
 int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
@@ -293,11 +291,14 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
     if (rc < 0 || found == 0)
         return rc;
     if (found < count)
-        return only_some(found, count, err);
+        return only_some(found, count, "--skip-known skips them, and so does --batch 1", err);
     return existing_receipt(db, b, b, out, err);
 }
 
 /* ---- anywhere ---- */
+
+static const char source_advice[] = "if the result has grown, append the added events separately, with a prefix as in "
+                                    "--source \"added.$ESDB_SOURCE\"";
 
 /* A search for the batch's ids in the whole store. */
 struct search {
@@ -394,7 +395,7 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
     if (rc == 0 && s.found_count < s.count)
         rc = search_sealed(&s, b->none_below, tail->segment, err);
     if (rc == 0 && s.found_count > 0)
-        rc = s.found_count < s.count ? only_some(s.found_count, s.count, err)
+        rc = s.found_count < s.count ? only_some(s.found_count, s.count, source_advice, err)
                                      : existing_receipt(db, b, s.then, out, err);
     end_search(&s);
     return rc;

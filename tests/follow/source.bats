@@ -59,6 +59,23 @@ placed() { echo '{"event_type":"Placed","data":{"n":1}}'; }
     assert_equal "$(esdb-read --all --count)" 1
 }
 
+@test "the advice for a result that has grown writes the added event once" {
+    placed | esdb-append -q order-1
+    local deliver=(esdb-tail --name billing 'order-*' --once --retries 0 --exec -- sh -ec)
+    local append='esdb-append -q --strict --json -t Billed invoices'
+    "${deliver[@]}" "echo 1 | $append --source \$ESDB_SOURCE"
+    esdb-sub seek billing start
+    run -123 "${deliver[@]}" "seq 2 | $append --source \$ESDB_SOURCE"
+    assert_output --partial 'append the added events separately'
+    local advised=${output#*with a prefix as in }
+    esdb-sub parked drop billing --every
+    for _ in 1 2; do
+        esdb-sub seek billing start
+        "${deliver[@]}" "echo 1 | $append --source \$ESDB_SOURCE; echo 2 | $append ${advised%%)*}"
+        assert_equal "$(esdb-read invoices --output data)" "$(seq 2)"
+    done
+}
+
 @test "an expectation that no longer holds does not matter to a repeat" {
     placed | esdb-append -q --source mail:17 -e no-stream x
     run bash -c 'echo "{\"event_type\":\"A\"}" | esdb-append --source mail:17 -e no-stream x'
