@@ -34,6 +34,26 @@ decides() {
     assert_equal "$(esdb-read teapot --count)" 1
 }
 
+@test "the function enroll of deciding.md gives up on a permanently deleted stream" {
+    sed -n '/^enroll() {/,/^}/p' "$REPO/docs/building/deciding.md" >enroll.sh
+    add course-math Opened
+    esdb-stream delete --hard --confirm course-math course-math
+    run -3 timeout 60 sh -c '. ./enroll.sh; enroll math bob'
+    assert_output --partial 'permanently deleted'
+}
+
+@test "the scripts of deciding.md and esdb(7) give up if every append is a conflict" {
+    sed -n '/^cat >sell/,/^END/p' "$REPO/docs/building/deciding.md" | sh
+    sed -n '/^#!\/bin\/sh/,/^\.Ed/p' "$REPO/man/esdb.7" | sed '$d' >reserve
+    esdb-append -q -t Delivered -d left=7 teapot
+    mkdir conflicting
+    printf '#!/bin/sh\nexit 3\n' >conflicting/esdb-append
+    chmod +x conflicting/esdb-append
+    for script in sell reserve; do
+        PATH=$PWD/conflicting:$PATH run -3 timeout 120 sh "$script" teapot 1
+    done
+}
+
 # bats test_tags=quick
 @test "only an event with the selected stream, type and tags conflicts, and nothing is written" {
     add s-1 A --tag x --tag y
