@@ -11,6 +11,8 @@ load ../lib/pages
 @test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
 @test "docs/learning/following.md runs and prints what it shows" { run_page docs/learning/following.md; }
 @test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
+@test "docs/building/sagas.md runs and prints what it shows" { run_page docs/building/sagas.md; }
+@test "docs/building/changing.md runs and prints what it shows" { run_page docs/building/changing.md; }
 @test "docs/learning/streams.md runs and prints what it shows" { run_page docs/learning/streams.md; }
 @test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
 @test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
