@@ -96,6 +96,8 @@ static bool lies_ahead(const struct es_seek *seek) {
 static void report(const esdb_subscription *s, const struct es_seek *seek, const struct es_sub_checkpoints *old) {
     struct es_seek_effect effect = {0};
     struct esdb_error why = {0};
+    if (old->lowest == seek->position && old->highest == seek->position)
+        return;
     es_hint("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
     if (find_effect(s, old, seek->position, &effect, &why) != 0) {
         if (lies_ahead(seek))
