@@ -12,8 +12,4 @@ uint64_t es_first_visible(esdb *db, struct esdb_text stream);
  * each link and subscription that had yet to process one of the events. */
 void es_warn_of_unreached(esdb *db, struct esdb_text stream, uint64_t first);
 
-/* Finds the first event of one stream that `selection` selects. ESDB_END: there is none. */
-int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
-                      struct esdb_error *err);
-
 #endif

@@ -1,4 +1,4 @@
 # what: undelete names nobody
 # file: libcore/link/undelete.c
 # row: matrix whole
-s/^    (check_each\(&r, .*)$/    if (!db)\n        \1/
+s/^    (es_visit_readers\(.*)$/    if (!db)\n        \1/
