@@ -5,8 +5,11 @@
 
 #include <inttypes.h>
 
+#include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
 #include "libcore/link/readers.h"
+#include "libcore/link/unreached.h"
+#include "libcore/query/one_event.h"
 #include "libcore/stream/delete.h"
 
 /* The events that are visible again. */
@@ -36,6 +39,33 @@ static int warn_if_past(const void *context, const struct es_named_reader *reade
     return rc;
 }
 
+/* Returns the version below which the stream was deleted already when it was last deleted; 0 also if that is unknown. */
+static uint64_t end_of_earlier_deletion(esdb *db, struct esdb_text stream) {
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_DELETED));
+    struct es_stream_tombstones then;
+    char room[FMT_NAME_ROOM];
+    struct esdb_event deletion;
+    struct esdb_query q;
+    esdb_cursor *cursor;
+    esdb_query_init(&q);
+    q.types = &type;
+    q.type_count = 1;
+    if (es_newest_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), &q, &cursor, &deletion, NULL) != 0)
+        return 0;
+    esdb_cursor_close(cursor);
+    return es_tombstones_of(db, stream, deletion.position, &then, NULL) == 0 ? then.deleted_before : 0;
+}
+
+static void hint_at_earlier_deletion(esdb *db, struct esdb_text stream) {
+    const uint64_t before = end_of_earlier_deletion(db, stream);
+    char name[FMT_STREAM_ID_MAX + 1] = "";
+    memcpy(name, stream.at, stream.len);
+    if (before > es_first_visible(db, stream))
+        es_hint("%s: the events before version %" PRIu64 ", which an earlier deletion had hidden, are back too; "
+                "to hide them permanently, run: esdb-stream truncate --before %" PRIu64 " -S %s %s",
+                name, before, before, ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(name));
+}
+
 int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
                           struct esdb_error *err) {
     struct returned r = {db, stream_id, UINT64_MAX};
@@ -46,6 +76,8 @@ int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected
     int rc = es_stream_undelete(db, stream_id, expected, out, err);
     if (rc != 0)
         return rc;
+    if (es_is_watched())
+        hint_at_earlier_deletion(db, stream_id);
     es_visit_readers(&(struct es_reader_visit){db, stream_id, warn_if_past, &r}, stream_id);
     return 0;
 }

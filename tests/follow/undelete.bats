@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154 # $stderr is set by run_split
 # esdb-stream undelete names the subscriptions and links that are past the events that come back.
 load ../lib/load
+load ../lib/affected
 
 setup() {
     esdb_setup
@@ -47,4 +48,30 @@ named() { sed -n 's/^esdb-stream: warning: s: \(.*\) may have passed.*/\1/p' <<<
     assert_equal "$status $stderr" '0 '
     run_split esdb-fold --name counted --sum '.data.n'
     assert_output 1
+}
+
+@test "only a person is told that an earlier deletion is undone too, and the advice hides its events again" {
+    assert_silent env ESDB_CLIENT_WATCHED=1 esdb-stream undelete s
+    delete_twice() {
+        esdb-stream delete s
+        events 1 s "$1" | esdb-append -q
+        esdb-stream delete s
+    }
+    delete_twice 2
+    assert_silent esdb-stream undelete --strict s
+    delete_twice 3
+    ESDB_CLIENT_WATCHED=1 esdb-stream undelete --strict s 2>warnings
+    run_advice 'hint: s: the events before version 3, which an earlier deletion had hidden'
+    assert_equal "$(esdb-read s --jq .data.n)" 3
+    esdb-stream delete s
+    assert_silent env ESDB_CLIENT_WATCHED=1 esdb-stream undelete s
+}
+
+@test "a handler that deletes its finished stream is silent" {
+    for option in --strict --group; do
+        events 2 "job$option" | esdb-append -q
+        assert_silent esdb-tail --name "worker$option" "job$option" -t Odd --once "$option" \
+            --exec -- esdb-stream delete --strict '{stream_id}'
+        run -4 esdb-stream exists "job$option"
+    done
 }
