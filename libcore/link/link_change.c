@@ -9,6 +9,7 @@
 #include "format/tombstone_record.h"
 #include "libcore/append/roll.h"
 #include "libcore/link/link_program.h"
+#include "libcore/link/recreated.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 
@@ -26,9 +27,10 @@ static int try_change(const esdb_link *l, decide_fn decide, const void *context,
     return rc == 0 && l->db->settings.replicated ? es_await_visible(l->db, receipt.frame_index, err) : rc;
 }
 
-/* `state` is what the trace calls the result. */
+/* `state` is what the trace calls the result. Unless `before` is NULL, it gets the link as it was just before the
+ * change, which the caller closes. */
 static int change(esdb *db, struct esdb_text name, const char *state, decide_fn decide, const void *context,
-                  struct esdb_error *err) {
+                  esdb_link **before, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
@@ -41,7 +43,10 @@ static int change(esdb *db, struct esdb_text name, const char *state, decide_fn 
             rc = es_link_load(db, name, &l, err);
         if (rc == 0)
             rc = try_change(l, decide, context, b, err);
-        esdb_link_close(l);
+        if (rc == 0 && before)
+            *before = l;
+        else
+            esdb_link_close(l);
     } while (rc == ES_SUB_OVERTAKEN && es_monotonic_ms() < deadline);
     if (rc == 0 && esdb_batch_count(b) > 0)
         esdb_telemetry_note(&(struct esdb_span){.op = "link_change", .store = db->path, .name = name},
@@ -125,13 +130,17 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
 int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_definition *d, struct esdb_error *err) {
     struct creation c = {.definition = d};
     struct esdb_error history = {0};
+    esdb_link *earlier = NULL;
     int rc = check_definition(db, d, err);
     if (rc == 0)
         rc = esdb_selector_write(d->selection, &c.selector, err);
     if (rc < 0)
         return rc;
     int lacks = es_link_lacks_history(db, d->selection, d->start, &history);
-    rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, "created", decide_create, &c, err);
+    rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, "created", decide_create, &c, &earlier, err);
+    if (earlier)
+        es_warn_of_recreated_link(earlier, d, fmt_text(c.selector));
+    esdb_link_close(earlier);
     free(c.selector);
     if (rc == 0 && lacks && err)
         snprintf(err->text, sizeof err->text, "%.*s: created, but its history is incomplete: %.256s", (int)name.len,
@@ -156,11 +165,11 @@ static int decide_state(const esdb_link *l, const void *context, esdb_batch *b, 
 }
 
 int esdb_link_start(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return change(db, name, "started", decide_state, &(bool){true}, err);
+    return change(db, name, "started", decide_state, &(bool){true}, NULL, err);
 }
 
 int esdb_link_stop(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    return change(db, name, "stopped", decide_state, &(bool){false}, err);
+    return change(db, name, "stopped", decide_state, &(bool){false}, NULL, err);
 }
 
 /* ---- deleting ----
@@ -194,6 +203,6 @@ static int decide_delete_stream(const esdb_link *l, const void *context, esdb_ba
 }
 
 int esdb_link_delete(esdb *db, struct esdb_text name, bool with_stream, struct esdb_error *err) {
-    int rc = change(db, name, "deleted", decide_delete, &with_stream, err);
-    return rc == 0 && with_stream ? change(db, name, "emptied", decide_delete_stream, NULL, err) : rc;
+    int rc = change(db, name, "deleted", decide_delete, &with_stream, NULL, err);
+    return rc == 0 && with_stream ? change(db, name, "emptied", decide_delete_stream, NULL, NULL, err) : rc;
 }

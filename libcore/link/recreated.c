@@ -1,0 +1,156 @@
+/* recreated.c: see recreated.h. */
+#include "libcore/link/recreated.h"
+
+#include <stdio.h>
+
+#include "format/text/json_path.h"
+#include "libcore/base/shell_word.h"
+#include "libcore/link/link.h"
+#include "libcore/link/reader_advice.h"
+#include "libcore/query/one_event.h"
+
+struct recreation {
+    const esdb_link *earlier;
+    const struct esdb_link_definition *definition;
+    struct esdb_text selector;
+    bool copies_again;
+};
+
+/* ---- readers that get the sources twice ---- */
+
+/* The checkpoint knows the last source only if the very last link of this name has made a copy. */
+static bool may_copy_again(const esdb_link *earlier, const struct esdb_link_definition *d) {
+    const struct es_link_checkpoint *c = &earlier->checkpoint;
+    struct es_event_trace last_copy;
+    if (!d->program.at || c->next_copy == 0)
+        return false;
+    if (c->last_epoch_us != 0)
+        return d->start <= c->last_position;
+    return es_stream_trace(earlier->db, earlier->stream[ES_LINK_COPIES], c->next_copy - 1, &last_copy, NULL) != 0 ||
+           d->start < last_copy.position;
+}
+
+static bool has_first_copy(const esdb_link *l) {
+    struct es_event_trace first;
+    return es_stream_trace(l->db, l->stream[ES_LINK_COPIES], 0, &first, NULL) == 0 && first.checksum != 0;
+}
+
+/* Returns 0 if the reader may have passed a copy whose source is copied again, ESDB_END if it has not, or an error. A copy comes
+ * after its source, so those before the start of the new link do not count. Scavenged copies cannot be ruled out. */
+static int find_passed_copy(const struct recreation *r, const struct es_named_reader *reader, struct esdb_error *err) {
+    const esdb_link *l = r->earlier;
+    const uint64_t end = reader->is_running ? UINT64_MAX : reader->position;
+    struct esdb_query q = es_selection_with_hidden(reader);
+    uint64_t position;
+    q.from_position = reader->start > r->definition->start ? reader->start : r->definition->start;
+    if (reader->kind == ES_READER_VIEW || end <= q.from_position)
+        return ESDB_END;
+    if (!has_first_copy(l))
+        return es_find_selected_stream(&q, l->stream[ES_LINK_COPIES], err);
+    q.to_position = end - 1;
+    q.to_version = l->checkpoint.next_copy - 1;
+    return es_first_selected(l->db, &q, l->stream[ES_LINK_COPIES], &position, err);
+}
+
+static void warn_of_repeats(const esdb_link *l, const struct es_named_reader *reader) {
+    char advice[ES_WARNING_ROOM];
+    if (reader->kind == ES_READER_SUBSCRIPTION)
+        snprintf(advice, sizeof advice,
+                 "reset what it has built; or, to skip all that waits for it, even new events, stop it until the link "
+                 "has caught up, and run: esdb-sub seek -S %s %s end",
+                 ES_SHELL_WORD(esdb_path(l->db)), ES_SHELL_OPERAND(reader->name));
+    else
+        es_advise_redefining(l->db, reader, "the same options", advice);
+    es_warn(ES_WARN_AFFECTED_CONSUMERS, "%s: the link copies its sources again, so %s %s may get them twice; %s",
+            l->name, reader->noun, reader->name, advice);
+}
+
+/* ---- readers that keep the earlier selection ---- */
+
+/* Returns whether a member of a link's selector is in a reader's, to which esdb_link_narrow() may have added conditions. */
+static bool has_member(struct esdb_text selector, struct esdb_text key, struct esdb_text value) {
+    struct esdb_text saved, name, part;
+    struct fmt_json_walk w;
+    bool has_all = true;
+    key = fmt_json_body(key);
+    if (!fmt_json_member(selector, key, &saved))
+        return false;
+    if (fmt_text_is(key, "where")) {
+        for (fmt_json_walk_init(&w, value); has_all && fmt_json_element(&w, &part);)
+            has_all = fmt_text_find(saved, part);
+        return has_all;
+    }
+    if (fmt_text_is(key, "match")) {
+        for (fmt_json_walk_init(&w, value); has_all && fmt_json_next_member(&w, &name, &part);)
+            has_all = fmt_text_find(saved, name) && fmt_text_find(saved, part);
+        return has_all;
+    }
+    if (fmt_text_is(key, "select"))
+        return fmt_text_find(saved, fmt_json_body(value));
+    return fmt_text_is(key, "select_timeout_ms") || fmt_text_equal(saved, value);
+}
+
+/* A reader saves the selection of a link and not its name, so one that has spelt out the same selection looks the same.
+ * Returns 0 if it has the earlier one, ESDB_END if not, or an error. */
+static int find_earlier_selection(const struct recreation *r, const struct es_named_reader *reader,
+                                  struct esdb_error *err) {
+    const struct es_link_record *earlier = &r->earlier->record;
+    const bool has_program = r->definition->program.at != NULL;
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    if (earlier->program.at) {
+        if (has_program || reader->selection->flags & ESDB_ALL)
+            return ESDB_END;
+        return es_find_selected_stream(reader->selection, r->earlier->stream[ES_LINK_COPIES], err);
+    }
+    if (!has_program &&
+        (fmt_text_equal(r->selector, earlier->selector) || fmt_text_equal(r->selector, reader->selector)))
+        return ESDB_END;
+    for (fmt_json_walk_init(&w, earlier->selector); fmt_json_next_member(&w, &key, &value);)
+        if (!has_member(reader->selector, key, value))
+            return ESDB_END;
+    return 0;
+}
+
+static void warn_of_selection(const struct recreation *r, const struct es_named_reader *reader) {
+    const esdb_link *l = r->earlier;
+    const bool may_repeat = r->definition->program.at && reader->kind == ES_READER_SUBSCRIPTION;
+    char option[sizeof "--link=" + ES_SHELL_WORD_ROOM], advice[ES_WARNING_ROOM];
+    snprintf(option, sizeof option, "--link=%s", ES_SHELL_WORD(l->name));
+    if (reader->kind == ES_READER_PROJECTION && !r->definition->program.at && r->definition->start > 0)
+        snprintf(advice, sizeof advice, "run its fold with --link=%s but without --name, because the link has --from",
+                 ES_SHELL_WORD(l->name));
+    else
+        es_advise_redefining(l->db, reader, option, advice);
+    es_warn(ES_WARN_AFFECTED_CONSUMERS,
+            "%s: %s %s keeps the selection of the earlier link; if it should read the new one, %s%s", l->name,
+            reader->noun, reader->name, advice,
+            may_repeat ? "; it then gets all copies, even those of events that it has handled" : "");
+}
+
+/* ---- both ---- */
+
+static int warn_if_affected(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
+    const struct recreation *r = context;
+    const bool is_link = reader->kind == ES_READER_LINK || reader->kind == ES_READER_VIEW;
+    if (is_link && strcmp(reader->name, r->earlier->name) == 0)
+        return 0;
+    int rc = r->copies_again ? find_passed_copy(r, reader, err) : ESDB_END;
+    if (rc == 0)
+        warn_of_repeats(r->earlier, reader);
+    if (rc != ESDB_END)
+        return rc;
+    rc = find_earlier_selection(r, reader, err);
+    if (rc == 0)
+        warn_of_selection(r, reader);
+    return rc;
+}
+
+void es_warn_of_recreated_link(const esdb_link *earlier, const struct esdb_link_definition *d,
+                               struct esdb_text selector) {
+    if (earlier->record.version < 0)
+        return;
+    const struct recreation r = {earlier, d, selector, may_copy_again(earlier, d)};
+    const struct es_reader_visit visit = {earlier->db, earlier->stream[ES_LINK_COPIES], warn_if_affected, &r};
+    es_visit_readers(&visit, fmt_text(earlier->name));
+}

@@ -1,0 +1,144 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016 # $link: is part of a stream's name
+# A link that is created again names the readers that it affects, and its advice works.
+load ../lib/load
+load ../lib/http
+load ../lib/affected
+load link
+
+TENFOLD='{data: {n: (.data.n * 10)}}'
+
+delivered() { esdb-tail --name="$1" --once --output data "${@:2}" | jq .n | xargs; }
+total() { esdb-fold --strict --name total --link l --sum .data.n "$@"; }
+
+# The link l has copied the numbers 1 and 2, and the projection has added them up.
+copy_and_fold() {
+    add 2 s 1
+    esdb-link create l s --jq .
+    esdb-link run --once
+    total
+}
+
+@test "those that have read copies are named, and the advice spares each the repeats" {
+    copy_and_fold
+    delivered "-it's" --link l
+    delivered group --link l --group
+    delivered other-type --link l -t Other
+    delivered sources --all
+    delivered later --link l --from end
+    esdb-sub create unread --link l
+    esdb-link create next '$link:l' --jq .
+    esdb-link create view '$link:l'
+    esdb-link run --once
+    esdb-link delete --with-stream l
+    affects "subscription -it's,subscription group,projection total,link next" esdb-link create l s --jq "$TENFOLD"
+    esdb-link run --once
+    run_advice "subscription -it's"
+    run_advice 'subscription group'
+    run_advice 'link next'
+    esdb-link create next '$link:l' --jq .
+    advises 'projection total' 'the same options and, once, --change'
+    assert_equal "$(total --change)" 30
+    add 1 s 3
+    esdb-link run --once l
+    esdb-link run --once next
+    assert_equal "$(delivered "-it's"), $(delivered group), $(total), $(copies next)" '30, 30, 60, 10 20 30'
+}
+
+@test "the same definition repeats the sources too, after a scavenge or a link that never ran" {
+    copy_and_fold
+    esdb-link delete --with-stream l
+    affects 'projection total' esdb-link create l s --jq .
+    esdb-link delete --with-stream l
+    affects 'projection total' esdb-link create l s --jq .
+    esdb-link delete --with-stream l
+    add 1 gone
+    esdb-scavenge -q --erase "$(esdb-read gone | jq -r .event_id)" # compacts the log
+    affects 'projection total' esdb-link create l s --jq .
+}
+
+@test "a link that begins after the earlier sources names nobody" {
+    copy_and_fold
+    for from in pos:2 end; do
+        esdb-link delete --with-stream l
+        affects '' esdb-link create l s --jq . --from "$from"
+    done
+}
+
+@test "a running subscription is named before it has saved its checkpoint" {
+    copy_and_fold
+    esdb-tail --name running '$link:l' --ack-every 1000 >out 3>&- &
+    CLIENTS+=($!)
+    wait_for 30 test -s out
+    esdb-link delete --with-stream l
+    affects 'subscription running,projection total' esdb-link create l s --jq .
+}
+
+@test "those that keep the earlier selection are named, and the advice gives them the new one" {
+    add 4 s 1
+    esdb-link create l s -t Odd
+    esdb-sub create mailer --link l
+    esdb-sub create unrelated s
+    total
+    esdb-link create next --link l --jq .
+    esdb-link delete l
+    affects '' esdb-link create l s -t Odd
+    esdb-link delete l
+    affects 'subscription mailer,projection total,link next' esdb-link create l s -t Even
+    advises 'subscription mailer' 'with --link=l and --change'
+    run_advice 'link next'
+    esdb-link create next --link=l --jq .
+    esdb-link run --once
+    assert_equal "$(delivered mailer --link=l --change), $(total --change), $(copies next)" '2 4, 6, 2 4'
+}
+
+@test "a reader that has narrowed the earlier selection is named" {
+    esdb-link create l s --where b=1 --select '.data.s == "x"' --match '{"data":{"n":1}}'
+    esdb-sub create narrow --link l --where a=1 --select '.version > 1' --grep x -t T
+    esdb-sub create unrelated s --where b=2 --select '.data.s == "x"' --match '{"data":{"n":1}}'
+    esdb-link delete l
+    affects 'subscription narrow' esdb-link create l s
+}
+
+@test "a link that loses or gains its program selects differently" {
+    copy_and_fold
+    esdb-link delete --with-stream l
+    affects 'projection total' esdb-link create l s -t Even
+    assert_equal "$(total --change)" 2
+    esdb-link delete l
+    affects 'projection total' esdb-link create l s -t Even --jq "$TENFOLD"
+    esdb-link run --once
+    assert_equal "$(total --change)" 20
+}
+
+@test "a projection is not advised to read a selection that begins later, which it cannot" {
+    copy_and_fold
+    esdb-link delete --with-stream l
+    affects 'projection total' esdb-link create l s --from pos:1
+    advises 'projection total' 'with --link=l but without --name'
+    assert_equal "$(esdb-fold --link=l --sum .data.n)" 2
+}
+
+@test "by address, the advice names the address" {
+    copy_and_fold
+    delivered mailer --link l
+    start_server
+    esdb-link delete --with-stream l
+    affects 'subscription mailer,projection total' esdb-link create -S "$URL" l s --jq .
+    advises 'subscription mailer' "-S $URL"
+    esdb-link run --once
+    run_advice 'subscription mailer'
+    assert_empty_stdout esdb-tail --name mailer --once
+}
+
+@test "version 1.2 continues a link that was created again, and its projection" {
+    needs_release 1.2.0 esdb-link esdb-fold
+    copy_and_fold
+    esdb-link delete --with-stream l
+    affects 'projection total' esdb-link create l s --jq "$TENFOLD"
+    esdb-link run --once
+    total --change
+    add 1 s 3
+    assert_silent "$OLD/esdb-link" run --once --strict
+    assert_equal "$(copies l), $(PATH=$OLD:$PATH total)" '10 20 30, 60'
+}
