@@ -4,6 +4,7 @@
 
 #include "cmd/doctor/doctor.h"
 #include "libcore/link/link_lag.h"
+#include "libcore/ops/renamed_types.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/saved_projections.h"
 
@@ -48,6 +49,12 @@ static void conclude(struct doctor *d, size_t count, const char *noun) {
                                          cmd_doctor_age(d->max_wait_us)));
 }
 
+static void note_former_name(void *doctor, const char *problem, const char *advice) {
+    struct doctor_finding f = {DOCTOR_NOTE, .text = problem};
+    f.advice = cmd_doctor_text("If that is not intended, %s.", advice);
+    cmd_doctor_report(doctor, f);
+}
+
 /* ---- subscriptions ---- */
 
 static void report_stuck(struct doctor *d, const char *name, const char *text) {
@@ -89,7 +96,7 @@ static int check_lag(struct doctor *d, const char *name, struct esdb_error *err)
     return 0;
 }
 
-static int check_subscription(struct doctor *d, const char *name, struct esdb_error *err) {
+static int check_progress(struct doctor *d, const char *name, struct esdb_error *err) {
     bool is_stranded;
     const int rc = es_projection_is_stranded(d->db, fmt_text(name), &is_stranded, err);
     if (rc != 0 || !is_stranded)
@@ -98,6 +105,11 @@ static int check_subscription(struct doctor *d, const char *name, struct esdb_er
     f.text = cmd_doctor_text("the projection %s must be rebuilt, but older events were removed", name);
     cmd_doctor_report(d, f);
     return 0;
+}
+
+static int check_subscription(struct doctor *d, const char *name, struct esdb_error *err) {
+    const int rc = check_progress(d, name, err);
+    return rc != 0 ? rc : es_check_renamed_types(d->db, fmt_text(name), false, note_former_name, d, err);
 }
 
 void cmd_doctor_subscriptions(struct doctor *d) {
@@ -173,7 +185,7 @@ static int check_link(struct doctor *d, const char *name, struct esdb_error *err
         f.text = cmd_doctor_text("has skipped %s", cmd_doctor_count(info.skipped, "event"));
         report_link(d, name, f, "info --skipped");
     }
-    return rc;
+    return rc != 0 ? rc : es_check_renamed_types(d->db, fmt_text(name), true, note_former_name, d, err);
 }
 
 void cmd_doctor_links(struct doctor *d) {

@@ -91,6 +91,16 @@ struct es_schema *es_schema_of(const esdb_schemas *s, struct esdb_text type);
 /* Returns whether the pattern matches the current or a former name. */
 bool es_schema_matches(const struct esdb_schema *def, struct esdb_text pattern);
 
+/* ---- schema_change.c ---- */
+
+/* esdb_schema_register_described() without its warnings. *before: the schemas just before the change, which the caller closes;
+ * NULL if nothing has changed. */
+int es_schema_register(esdb *db, const struct esdb_schema *schema, struct esdb_text description, bool replace,
+                       esdb_schemas **before, struct esdb_error *err);
+
+/* Returns whether a program consists of this word, apart from white space. */
+bool es_schema_program_is(struct esdb_text program, const char *word);
+
 /* ---- schema_apply.c ---- */
 
 /* Returns whether upcasting leaves the event as it is, without failing. */

@@ -74,7 +74,7 @@ struct change {
     bool removes, on;
     esdb_batch *batch;
     struct es_buffer data;
-    bool changed;
+    esdb_schemas **before; /* gets the schemas that were changed, if any; NULL: they are not wanted */
 };
 
 static int add_event(struct change *c, struct esdb_text stream, const char *type, struct esdb_text data,
@@ -138,12 +138,15 @@ static int attempt(esdb *db, struct change *c, bool *raced, struct esdb_error *e
     esdb_batch_clear(c->batch);
     es_buffer_clear(&c->data);
     rc = c->decide(c, now, err);
-    esdb_schemas_close(now);
-    c->changed = esdb_batch_count(c->batch) > 0;
-    if (rc < 0 || !c->changed)
-        return rc;
-    rc = es_append_in_span(es_append, db, c->batch, 0, &receipt, err);
-    *raced = rc == ESDB_ECONFLICT;
+    const bool writes = rc >= 0 && esdb_batch_count(c->batch) > 0;
+    if (writes) {
+        rc = es_append_in_span(es_append, db, c->batch, 0, &receipt, err);
+        *raced = rc == ESDB_ECONFLICT;
+    }
+    if (writes && rc >= 0 && c->before)
+        *c->before = now;
+    else
+        esdb_schemas_close(now);
     return rc;
 }
 
@@ -181,18 +184,17 @@ static int is_record_of(const struct esdb_schema *def, struct esdb_text descript
     return rc;
 }
 
-static bool changes_nothing(struct esdb_text step) {
-    size_t dot = fmt_space(step.at, step.len);
-    if (dot == step.len || step.at[dot] != '.')
+bool es_schema_program_is(struct esdb_text program, const char *word) {
+    const size_t start = fmt_space(program.at, program.len), end = start + strlen(word);
+    if (end > program.len || memcmp(program.at + start, word, end - start) != 0)
         return false;
-    size_t rest = step.len - dot - 1;
-    return fmt_space(step.at + dot + 1, rest) == rest;
+    return end + fmt_space(program.at + end, program.len - end) == program.len;
 }
 
 /* A registered step that is left out was probably forgotten, and old events would be misread without it. */
 static int check_steps_kept(const struct esdb_schema *def, const struct esdb_schema *old, struct esdb_error *err) {
     for (uint32_t from = 1; from < old->version && from < def->version; from++)
-        if (!es_schema_has_step(def, from) && !changes_nothing(es_schema_step(old, from)))
+        if (!es_schema_has_step(def, from) && !es_schema_program_is(es_schema_step(old, from), "."))
             return es_fail_stream(
                 err, ESDB_EUSAGE, old->event_type,
                 "missing step %u, which the registered schema has; give it again, or drop it with --step-jq %u=.", from,
@@ -262,21 +264,18 @@ static int decide_register(struct change *c, const esdb_schemas *now, struct esd
     return rc < 0 ? rc : add_change(c, now, now->enforced, now->enforced_count, err);
 }
 
-int esdb_schema_register(esdb *db, const struct esdb_schema *schema, bool replace, bool *changed,
-                         struct esdb_error *err) {
-    return esdb_schema_register_described(db, schema, fmt_text(NULL), replace, changed, err);
-}
-
-int esdb_schema_register_described(esdb *db, const struct esdb_schema *schema, struct esdb_text description,
-                                   bool replace, bool *changed, struct esdb_error *err) {
-    struct change c = {.decide = decide_register, .def = schema, .description = description, .replace = replace};
+int es_schema_register(esdb *db, const struct esdb_schema *schema, struct esdb_text description, bool replace,
+                       esdb_schemas **before, struct esdb_error *err) {
+    esdb_schemas *changed = NULL;
+    struct change c = {
+        .decide = decide_register, .def = schema, .description = description, .replace = replace, .before = &changed};
     int rc = es_schema_validate_description(description, err);
     if (rc == 0)
         rc = esdb_schema_test(schema, err);
     if (rc == 0)
         rc = commit(db, &c, err);
     if (rc == 0)
-        *changed = c.changed;
+        *before = changed;
     return rc;
 }
 
