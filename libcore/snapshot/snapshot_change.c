@@ -14,6 +14,7 @@
 #include "libcore/query/copies.h"
 #include "libcore/query/link_snapshot.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/spared.h"
 
 #define ZSTD_LEVEL 3
 #define WORTH_COMPRESSING 256u /* for smaller states, the overhead of zstd exceeds its benefit */
@@ -284,54 +285,43 @@ static size_t split(const struct esdb_snapshot *list, size_t count, struct fmt_s
     return gone;
 }
 
-/* Narrows the range of a pruning so that it spares the snapshot from which an aggregate is loaded, which that of a fold
- * cannot replace. If snapshots lie on both sides of it, the lower ones are left for another round. */
-static int spare_aggregate(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, struct esdb_error *err) {
-    struct esdb_snapshot spared;
-    int rc = es_snapshot_find_aggregate(db, stream, 0, UINT64_MAX, &spared, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    if (spared.version == s->last && s->last > 0)
-        s->last--;
-    else if (spared.version <= s->last)
-        s->first = spared.version + 1;
-    esdb_snapshot_release(&spared);
-    return 0;
-}
-
-/* keep > 0: deletes all but that many; otherwise first .. last. A single attempt. */
-static int delete_once(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *gone,
+/* A single attempt to delete the snapshots in a range. With keep > 0 it prunes: it leaves that many, and deletes only the highest
+ * run of the others that has no spared one. *range then becomes that run. */
+static int delete_once(esdb *db, struct esdb_text stream, struct es_snapshot_range *range, uint64_t keep, size_t *gone,
                        struct esdb_error *err) {
     struct es_snapshot_walk w;
     struct esdb_snapshot *list = NULL;
     struct esdb_receipt r;
+    struct es_snapshot_range run = *range;
     size_t count = 0;
-    struct fmt_snapshot s = {.deletes = true, .first = first, .last = last < INT64_MAX ? last : INT64_MAX};
     int rc = look(db, stream, &w, err); /* first: detects conflicts with later events */
     if (rc == 0)
         rc = esdb_snapshots_list(db, stream, UINT64_MAX, &list, &count, err);
     if (rc < 0)
         return rc;
-    bool nothing = keep > 0 && count <= keep;
-    if (keep > 0 && !nothing) {
-        s.last = list[keep].version; /* the first one to be deleted */
-        rc = spare_aggregate(db, stream, &s, err);
-    }
-    *gone = nothing || rc < 0 ? 0 : split(list, count, &s);
+    if (keep > 0)
+        rc = count > keep ? es_snapshot_narrow_pruning(db, stream, list + keep, count - keep, &run, err) : ESDB_END;
+    struct fmt_snapshot s = {.deletes = true, .first = run.first, .last = run.last < INT64_MAX ? run.last : INT64_MAX};
+    *gone = rc == 0 ? split(list, count, &s) : 0;
     esdb_snapshots_free(list, count);
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
     if (*gone == 0)
-        return keep > 0 ? rc : ESDB_ENOTFOUND;
-    return write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, &r, err);
+        return ESDB_ENOTFOUND;
+    rc = write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, &r, err);
+    if (rc == 0)
+        *range = run;
+    return rc;
 }
 
-static int delete_all(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, uint64_t keep, size_t *count,
+static int delete_all(esdb *db, struct esdb_text stream, struct es_snapshot_range *range, uint64_t keep, size_t *count,
                       struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     size_t gone = 0;
     int rc;
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    while ((rc = delete_once(db, stream, first, last, keep, &gone, err)) == ESDB_ECONFLICT)
+    while ((rc = delete_once(db, stream, range, keep, &gone, err)) == ESDB_ECONFLICT)
         if ((rc = out_of_time(stream, deadline, err)) < 0)
             break;
     if (rc == 0 && count)
@@ -348,7 +338,7 @@ static int no_snapshot(esdb *db, struct esdb_text stream, struct esdb_error *err
 
 int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
                          struct esdb_error *err) {
-    int rc = delete_all(db, stream_id, first, last, 0, count, err);
+    int rc = delete_all(db, stream_id, &(struct es_snapshot_range){first, last}, 0, count, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     if (first != last)
@@ -361,12 +351,17 @@ int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, siz
     struct esdb_stream_info info;
     if (keep == 0)
         return es_fail(err, ESDB_EUSAGE, "at least one snapshot must be kept");
-    size_t gone = 0, lower = 0;
-    int rc = delete_all(db, stream_id, 0, 0, keep, &gone, err);
-    if (rc == 0 && gone > 0) /* see spare_aggregate() */
-        rc = delete_all(db, stream_id, 0, 0, keep, &lower, err);
+    size_t gone = 0;
+    int rc = 0;
+    for (uint64_t below = UINT64_MAX; rc == 0 && below > 0;) { /* a deletion records only one range */
+        struct es_snapshot_range range = {0, below - 1};
+        size_t more = 0;
+        rc = delete_all(db, stream_id, &range, keep, &more, err);
+        gone += more;
+        below = range.first;
+    }
     if (rc == 0 && count)
-        *count = gone + lower;
+        *count = gone;
     if (rc == 0 && gone == 0 && esdb_stream_info(db, stream_id, &info, NULL) == ESDB_ENOTFOUND)
         return fail(stream_id, ESDB_ENOTFOUND, "no such stream", err);
     return rc;
