@@ -166,6 +166,10 @@ void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const
 #define ES_FOLD_SIGNATURE_ROOM 80u
 struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
 
+/* Prints the checksum of the initial state that the fold was opened with, or of the default. It is empty if this kind has none. */
+#define ES_FOLD_CHECKSUM_ROOM 17u
+void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]);
+
 /* For es_snapshot_find(): the fold can continue from the snapshot; it could without its initial state and upcasting; the
  * snapshot was made with an initial state. */
 bool es_fold_fits(void *fold, struct esdb_text metadata);
@@ -193,6 +197,10 @@ void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t remove
 
 /* The projection of this name is given archives, but continues a state that was begun without them. */
 void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
+
+/* The saved state of this projection began with the initial state whose checksum is `saved`; empty: unknown. Gives a hint if the
+ * fold has another. is_kept: that state was continued, and not rebuilt. */
+void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept);
 
 /* A state starts from this snapshot: warns if the snapshot does not say how it was computed. */
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);

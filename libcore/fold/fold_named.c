@@ -2,7 +2,7 @@
  *
  * The subscription NAME selects the events, and its lock admits one process at a time. State and position are one event in
  * "$fold:NAME" (FORMAT.md, "Projections"), so that they are saved atomically; the subscription's checkpoint follows, for lag and
- * retention. */
+ * retention. A new selector is saved only in the same append as its first state, so a run that fails changes neither. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,29 +16,33 @@
 #include "libcore/query/copies.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
+#include "libcore/schema/schema_compare.h"
+#include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/subscription.h"
 
 #define LEASE_SLICE_MS 1000
 #define SAVE_TRIES 100 /* each fails only if something is erased during one append */
-#define FOLD_TRIES 5   /* each fails only if one of its own events is erased while it runs */
+#define FOLD_TRIES 5   /* each fails only if one of its own events is erased, or its schemas change, while it runs */
 
 /* Results that ask for another try. */
-enum { SAVE_AGAIN = 1, FOLD_AGAIN };
+enum { SAVE_AGAIN = ES_SUB_OVERTAKEN, FOLD_AGAIN };
 
-static const char *const causes[] = {[ES_STALE_BY_SCHEMAS] = "after a schema change",
-                                     [ES_STALE_BY_UNDELETION] = "after a stream was undeleted",
-                                     [ES_STALE_BY_ERASURE] = "after an erasure"};
+static const char *const causes[] = {
+    [ES_STALE_BY_UNDELETION] = "after a stream was undeleted", [ES_STALE_BY_ERASURE] = "after an erasure"};
 
 struct named {
     esdb_fold *fold;
     esdb *db;
     esdb_subscription *sub; /* owned */
     struct esdb_subscription_info info;
+    char *selector; /* of this run, which may not be recorded yet; owned */
     struct esdb_text name;
     struct esdb_text stream; /* "$fold:NAME" */
     char room[FMT_NAME_ROOM];
     int64_t version; /* of its newest event; -1: none */
     struct es_projection made;
+    struct es_buffer data;                  /* of the event that is being saved */
+    char saved_init[ES_FOLD_CHECKSUM_ROOM]; /* of the initial state with which the saved one began; empty: unknown */
     uint64_t delivered;   /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
     bool is_new;          /* this call has created the subscription */
     bool is_kept;         /* a saved state was loaded */
@@ -47,20 +51,25 @@ struct named {
 
 /* ---- the subscription ---- */
 
-/* Compares the requested query, if any, with the recorded one. */
-static int compare(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
-    char *json;
-    int rc = q ? esdb_selector_write(q, &json, err) : ESDB_END;
-    if (rc != 0)
-        return rc == ESDB_END ? 0 : rc;
-    bool same = fmt_text_is(n->info.selector, json);
-    free(json);
-    if (!same && !anew)
+/* Takes the requested query, or else the recorded one. They may differ only if the projection starts over. */
+static int choose_selector(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
+    esdb_cursor *cursor;
+    if (!q) {
+        n->selector = strdup(n->sub->record.selector);
+        return n->selector ? 0 : es_fail(err, -ENOMEM, "%s", n->sub->name);
+    }
+    int rc = esdb_selector_write(q, &n->selector, err);
+    if (rc != 0 || fmt_text_is(n->info.selector, n->selector))
+        return rc;
+    if (!anew)
         return es_fail_stream(err, ESDB_EUSAGE, n->name, "exists with a different selector: %.*s",
                               (int)n->info.selector.len, n->info.selector.at);
-    if (!same)
-        rc = esdb_subscription_change(n->sub, q, 0, err);
-    return rc == 0 ? esdb_subscription_info(n->sub, &n->info, err) : rc;
+    rc = esdb_cursor_resume(n->db, q, NULL, 0, &cursor, err); /* says what is wrong with an invalid query */
+    if (rc != 0)
+        return rc;
+    esdb_cursor_close(cursor);
+    es_warn_of_foreign_names(q);
+    return 0;
 }
 
 /* Only a process that watches a lease for its whole length can be sure that it has expired. */
@@ -88,29 +97,25 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     rc = wait_out_lease(n, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
-    return rc == 0 ? compare(n, q, anew, err) : rc;
-}
-
-/* It is not in the state, which an erasure blanks. */
-static int set_made_since(struct named *n, uint64_t position, struct esdb_error *err) {
-    if (n->sub->record.made_since == position)
-        return 0;
-    n->sub->record.made_since = position;
-    int rc = es_sub_restate(n->sub, err);
-    if (rc == ES_SUB_OVERTAKEN)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: is being changed by another process; try again", n->sub->name);
-    return rc;
+    return rc == 0 ? choose_selector(n, q, anew, err) : rc;
 }
 
 /* ---- the state ---- */
+
+static void take_init_checksum(struct named *n, struct esdb_text data) {
+    const struct esdb_text json = fmt_json_get(data, "init");
+    const size_t len = fmt_text_begins(json, "\"") ? fmt_json_decode(json, n->saved_init, sizeof n->saved_init) : 0;
+    n->saved_init[len < sizeof n->saved_init ? len : 0] = '\0';
+}
 
 /* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
 static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text state = fmt_json_get(e->data, "state");
     char room[ES_FOLD_SIGNATURE_ROOM];
     enum es_stale stale;
+    enum es_schema_difference schemas;
     n->rebuilds = NULL;
-    if (!fmt_text_equal(n->info.selector, fmt_json_get(e->data, "selector")))
+    if (!fmt_text_is(fmt_json_get(e->data, "selector"), n->selector))
         return 0;
     if (!state.at || !es_json_number(e->data, "position", &n->made.position))
         return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
@@ -122,12 +127,15 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (es_sources_read(&n->made.sources, e->data, n->made.query) < 0)
         return es_fail(err, -ENOMEM, "%s", n->room);
     int rc = es_projection_check(n->db, &n->made, &stale, err);
-    if (rc < 0)
+    if (rc == 0)
+        rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
+    if (rc != 0)
         return rc;
-    if (stale != ES_NOT_STALE) {
+    take_init_checksum(n, e->data);
+    if (stale != ES_NOT_STALE || schemas == ES_SCHEMAS_DIFFERENT) {
         es_buffer_release(&n->made.sources.names);
         n->made = (struct es_projection){.query = n->made.query};
-        n->rebuilds = causes[stale];
+        n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : "after a schema change";
         return 0;
     }
     n->is_kept = true;
@@ -159,25 +167,27 @@ static int load(struct named *n, bool anew, struct esdb_error *err) {
 }
 
 static int encode(const struct named *n, struct es_buffer *b) {
-    char room[ES_FOLD_SIGNATURE_ROOM];
+    char room[ES_FOLD_SIGNATURE_ROOM], own_init[ES_FOLD_CHECKSUM_ROOM];
+    es_fold_init_checksum(n->fold, own_init);
+    const char *init = n->is_kept ? n->saved_init : own_init;
     es_put_object(b, NULL);
     es_put_number(b, "position", n->made.position);
     es_put_number(b, "created_us", n->info.created_us);
     es_put_number(b, "delivered", n->info.counts.delivered + n->fold->state[0].events);
     es_put_text(b, "fold", es_fold_signature(n->fold, room));
-    es_put_json(b, "selector", n->info.selector);
+    if (init[0])
+        es_put_string(b, "init", init);
+    es_put_json(b, "selector", fmt_text(n->selector));
     es_sources_put(&n->made.sources, b);
     es_fold_put(b, "state", n->fold, &n->fold->state[0], true);
     es_put_end(b);
     return es_buffer_check(b);
 }
 
-/* Appends the state unless it has an event that was erased meanwhile, whose compaction may be over by now. SAVE_AGAIN:
- * yet another erasure came between the check and the append. */
-static int try_save(struct named *n, esdb_batch *b, struct esdb_text data, struct esdb_error *err) {
-    struct esdb_new_event e = {.stream_id = n->stream, .event_type = FMT_TEXT("$folded"), .data = data, .system = true};
-    struct esdb_error why = {0};
-    struct esdb_receipt receipt;
+/* Adds the state to a batch, unless it has an event that was erased meanwhile, whose compaction may be over by now. Yet another
+ * erasure before the append causes a conflict, and so does a concurrent save. */
+static int add_state(void *context, esdb_batch *b, struct esdb_error *err) {
+    const struct named *n = context;
     enum es_stale stale;
     uint64_t end;
     int rc = esdb_end_position(n->db, &end, err);
@@ -187,32 +197,63 @@ static int try_save(struct named *n, esdb_batch *b, struct esdb_text data, struc
         return rc;
     if (stale == ES_STALE_BY_ERASURE)
         return FOLD_AGAIN;
-    esdb_batch_clear(b);
     rc = es_copies_expect_no_erasure(b, n->db, end, err);
     if (rc == 0)
         rc = esdb_batch_expect(b, n->stream, n->version, err);
-    if (rc == 0)
-        rc = esdb_batch_add(b, &e, err);
-    if (rc < 0)
+    return rc == 0 ? es_system_add(b, n->stream, "$folded", es_buffer_text(&n->data), err) : rc;
+}
+
+static int try_append(struct named *n, esdb_batch *b, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    struct esdb_receipt receipt;
+    esdb_batch_clear(b);
+    int rc = add_state(n, b, err);
+    if (rc != 0)
         return rc;
     rc = esdb_append(n->db, b, 0, &receipt, &why);
     return es_copies_met_erasure(&why) ? SAVE_AGAIN : es_pass_on(err, rc, &why);
 }
 
-/* Saves state and position in one event. A concurrent save causes a conflict. */
-static int save(struct named *n, struct esdb_error *err) {
-    struct es_buffer data = {0};
-    esdb_batch *b = NULL;
+static int append_alone(struct named *n, struct esdb_error *err) {
+    esdb_batch *b;
     int rc = SAVE_AGAIN;
+    if (esdb_batch_open(&b) < 0)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    for (int i = 0; rc == SAVE_AGAIN && i < SAVE_TRIES; i++)
+        rc = try_append(n, b, err);
+    esdb_batch_close(b);
+    return rc;
+}
+
+static int append_with_record(struct named *n, uint64_t made_since, struct esdb_error *err) {
+    struct es_sub_record record = n->sub->record;
+    record.made_since = made_since;
+    record.selector = strdup(n->selector);
+    if (!record.selector)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    const struct es_sub_change change = {
+        .kind = ES_SUB_CHANGED, .record = &record, .add_events = add_state, .context = n};
+    const int rc = es_sub_carry_out(n->sub, &change, err);
+    if (rc != 0) {
+        free(record.selector);
+        return rc;
+    }
+    free(n->sub->record.selector);
+    record.version = n->sub->state.record;
+    n->sub->record = record;
+    return 0;
+}
+
+/* Saves state and position in one event. made_since goes into the subscription's record, because an erasure blanks the state. */
+static int save(struct named *n, uint64_t made_since, struct esdb_error *err) {
+    const struct es_sub_record *record = &n->sub->record;
     n->made.position = n->made.passed = n->fold->end;
     n->made.is_unsaved = true;
-    if (encode(n, &data) < 0 || esdb_batch_open(&b) < 0)
-        rc = es_fail(err, -ENOMEM, "%s", n->room);
-    for (int i = 0; rc == SAVE_AGAIN && i < SAVE_TRIES; i++)
-        rc = try_save(n, b, es_buffer_text(&data), err);
-    esdb_batch_close(b);
-    es_buffer_release(&data);
-    return rc;
+    if (encode(n, &n->data) < 0)
+        return es_fail(err, -ENOMEM, "%s", n->room);
+    if (made_since == record->made_since && strcmp(n->selector, record->selector) == 0)
+        return append_alone(n, err);
+    return append_with_record(n, made_since, err);
 }
 
 /* ---- folding ---- */
@@ -286,10 +327,21 @@ static int save_first(struct named *n, bool is_partial, struct esdb_error *err) 
     uint64_t since = n->rebuilds ? n->sub->record.made_since : f->end;
     if (!is_partial || f->archive.source || f->state[0].snapshot_version >= 0)
         since = 0;
-    int rc = since == 0 ? set_made_since(n, 0, err) : 0; /* after a crash, it may be too low but never too high */
-    if (rc == 0)
-        rc = save(n, err);
-    return rc == 0 ? set_made_since(n, since, err) : rc;
+    return save(n, since, err);
+}
+
+/* Saves a state that was continued. Version 1.2 discards a state that is older than any change of a schema, so such a state is
+ * saved even without new events. */
+static int save_continued(struct named *n, struct esdb_error *err) {
+    enum es_schema_difference schemas;
+    const int rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
+    if (rc != 0)
+        return rc;
+    if (schemas ==
+        ES_SCHEMAS_DIFFERENT) /* since the state was loaded; its new position could hide that from later runs */
+        return FOLD_AGAIN;
+    const bool is_due = n->fold->state[0].events > 0 || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
+    return is_due ? save(n, n->sub->record.made_since, err) : 0;
 }
 
 static int go_on(struct named *n, struct esdb_error *err) {
@@ -314,11 +366,11 @@ static int go_on(struct named *n, struct esdb_error *err) {
     if (es_fold_is_refused())
         return 0;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
-    if (!n->is_kept)
-        rc = save_first(n, is_partial, err);
-    else if (counts.delivered > 0 || lacks_count(n))
-        rc = save(n, err);
-    return rc == 0 ? esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err) : rc;
+    rc = n->is_kept ? save_continued(n, err) : save_first(n, is_partial, err);
+    if (rc != 0)
+        return rc;
+    es_fold_hint_at_init(f, n->name, n->saved_init, n->is_kept);
+    return esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err);
 }
 
 /* flags: those that the fold was opened with. */
@@ -330,6 +382,7 @@ static int try_run(const struct named *held, bool anew, unsigned flags, struct e
     int rc = load(&n, anew, err);
     if (rc == 0)
         rc = go_on(&n, err);
+    es_buffer_release(&n.data);
     es_buffer_release(&n.made.sources.names);
     return rc;
 }
@@ -358,7 +411,7 @@ static int run_first(const struct named *n, bool anew, struct esdb_error *err) {
 int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                        int timeout_ms, struct esdb_error *err) {
     struct named n = {.fold = f, .db = db, .name = name};
-    esdb_selector *recorded = NULL;
+    esdb_selector *selector = NULL;
     if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
     if (f->count > 0)
@@ -368,13 +421,14 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     f->is_projection = true;
     int rc = hold(&n, q, anew, timeout_ms, err);
     if (rc == 0)
-        rc = esdb_selector_read(n.info.selector, &recorded, err);
+        rc = esdb_selector_read(fmt_text(n.selector), &selector, err);
     if (rc == 0) {
         n.stream = fmt_name_join(n.room, FMT_FOLD_PREFIX, name);
-        n.made.query = esdb_selector_query(recorded);
+        n.made.query = esdb_selector_query(selector);
         rc = n.is_new && n.info.position == n.info.start ? run_first(&n, anew, err) : run(&n, anew, err);
     }
-    esdb_selector_close(recorded);
+    esdb_selector_close(selector);
+    free(n.selector);
     esdb_subscription_close(n.sub);
     return rc;
 }

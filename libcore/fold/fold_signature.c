@@ -19,7 +19,6 @@
 #define FROM_PROGRAM "from_program"
 #define ALL_TYPES "*"          /* no schema has this name */
 #define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ALL_TYPES ends a longer one */
-#define CHECKSUM_ROOM 17u
 
 /* ---- signatures ---- */
 
@@ -41,6 +40,14 @@ static struct esdb_text sign(const esdb_fold *f, struct esdb_text init, bool upc
 
 struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]) {
     return sign(f, fmt_text(NULL), false, out);
+}
+
+void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]) {
+    const struct esdb_text unless_given = fmt_text(f->kind == ESDB_FOLD_TAGGED ? "{}" : "null");
+    const struct esdb_text init = f->given_init.len > 0 ? es_buffer_text(&f->given_init) : unless_given;
+    out[0] = '\0';
+    if (f->kind == ESDB_FOLD_TAGGED || f->kind == ESDB_FOLD_REDUCE)
+        snprintf(out, ES_FOLD_CHECKSUM_ROOM, "%016" PRIx64, fmt_checksum(init.at, init.len));
 }
 
 /* A state that was made without invalid events also serves folds that skip them. */
@@ -69,7 +76,8 @@ static uint64_t add_schema(uint64_t chain, const struct esdb_schema *def) {
     return add_texts(chain, def->steps, def->version - 1);
 }
 
-static struct esdb_text checksum_of(const esdb_schemas *schemas, struct esdb_text type, char out[CHECKSUM_ROOM]) {
+static struct esdb_text checksum_of(const esdb_schemas *schemas, struct esdb_text type,
+                                    char out[ES_FOLD_CHECKSUM_ROOM]) {
     const struct esdb_schema *def = esdb_schemas_find(schemas, type);
     uint64_t chain = 0;
     if (fmt_text_is(type, ALL_TYPES)) {
@@ -80,7 +88,7 @@ static struct esdb_text checksum_of(const esdb_schemas *schemas, struct esdb_tex
     } else {
         return FMT_TEXT("none");
     }
-    snprintf(out, CHECKSUM_ROOM, "%016" PRIx64, chain);
+    snprintf(out, ES_FOLD_CHECKSUM_ROOM, "%016" PRIx64, chain);
     return fmt_text(out);
 }
 
@@ -90,7 +98,7 @@ static bool are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded
     if (!recorded.at || *recorded.at != '{')
         return false;
     for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
-        char name[FMT_EVENT_TYPE_MAX], room[CHECKSUM_ROOM];
+        char name[FMT_EVENT_TYPE_MAX], room[ES_FOLD_CHECKSUM_ROOM];
         struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
         if (type.len > sizeof name || !fmt_json_string_equal(value, checksum_of(schemas, type, room)))
             return false;
@@ -115,7 +123,7 @@ int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct es
 }
 
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type) {
-    char room[CHECKSUM_ROOM];
+    char room[ES_FOLD_CHECKSUM_ROOM];
     struct esdb_text noted;
     if (!records_schemas(f))
         return 0;

@@ -1,6 +1,7 @@
 /* fold_warning.c: results that are a fair answer for some users and a wrong one for others, which the fold cannot tell apart. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "format/system_streams.h"
 #include "libcore/archive/locations/locations.h"
@@ -63,6 +64,20 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
         &what, ESDB_EINCOMPLETE, name,
         "the saved state was computed without events that had been removed, and archives do not add them to it");
     warn(f, ES_WARN_SAVED_STATE, &what, "--change --with-archive starts over; " IF_INTENDED);
+}
+
+void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept) {
+    char own[ES_FOLD_CHECKSUM_ROOM];
+    es_fold_init_checksum(f, own);
+    if (!saved[0] || strcmp(saved, own) == 0)
+        return;
+    if (!is_kept)
+        es_hint("%.*s: the state was rebuilt from a different initial state than before; %s", (int)name.len, name.at,
+                ES_ADVICE("to start from the earlier one, use --change --init JSON"));
+    else if (f->given_init.len > 0)
+        es_hint(
+            "%.*s: the saved state began with a different initial state, so %s", (int)name.len, name.at,
+            ES_ADVICE("--init has no effect; --change discards the state and starts over from the remaining events"));
 }
 
 /* ---- events that are missing ---- */

@@ -5,36 +5,13 @@
 #include "format/event.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
+#include "libcore/schema/schema_compare.h"
 #include "libcore/snapshot/snapshot.h"
-
-static bool are_equal(const struct esdb_text *a, const struct esdb_text *b, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        if (!fmt_text_equal(a[i], b[i]))
-            return false;
-    return true;
-}
-
-/* Returns NULL if upcasting leaves events of the type as they are. */
-static const struct esdb_schema *find_upcasting(const esdb_schemas *schemas, struct esdb_text type) {
-    const struct esdb_schema *def = schemas ? esdb_schemas_find(schemas, type) : NULL;
-    return def && def->version == 1 && def->former_type_count == 0 ? NULL : def;
-}
-
-static bool treat_type_alike(const esdb_schemas *then, const esdb_schemas *now, struct esdb_text type) {
-    const struct esdb_schema *a = find_upcasting(then, type), *b = find_upcasting(now, type);
-    if (!a || !b)
-        return a == b;
-    if (a->version == 0 || a->version != b->version) /* a record that is not valid has only a name */
-        return a->version == b->version;
-    return fmt_text_equal(a->event_type, b->event_type) && are_equal(a->steps, b->steps, a->version - 1) &&
-           a->former_type_count == b->former_type_count &&
-           are_equal(a->former_types, b->former_types, a->former_type_count);
-}
 
 /* Compares the types for which `own` has a schema. */
 static bool treat_own_types_alike(const esdb_schemas *own, const esdb_schemas *other) {
     for (size_t i = 0; own && esdb_schemas_at(own, i); i++)
-        if (!treat_type_alike(own, other, esdb_schemas_at(own, i)->event_type))
+        if (!es_schemas_upcast_alike(own, other, esdb_schemas_at(own, i)->event_type))
             return false;
     return true;
 }
@@ -48,7 +25,7 @@ static bool treat_alike(const esdb_schemas *then, const esdb_schemas *now, struc
     for (fmt_json_walk_init(&w, types); fmt_json_element(&w, &element);) {
         char name[FMT_EVENT_TYPE_MAX];
         const struct esdb_text type = {name, fmt_json_decode(element, name, sizeof name)};
-        if (type.len > sizeof name || !treat_type_alike(then, now, type))
+        if (type.len > sizeof name || !es_schemas_upcast_alike(then, now, type))
             return false;
     }
     return true;

@@ -167,25 +167,12 @@ static int check_records(struct check *c, struct esdb_error *err) {
     return es_each_event(c->db, &q, check_record, c, err);
 }
 
-static int check_schemas(struct check *c, struct esdb_error *err) {
-    static const struct esdb_text stream = {FMT_SCHEMAS_STREAM, FMT_LEN(FMT_SCHEMAS_STREAM)};
-    int64_t then, now;
-    int rc = es_stream_version_before(c->db, stream, c->p->position, &then, err);
-    if (rc == 0)
-        rc = es_stream_version_before(c->db, stream, UINT64_MAX, &now, err);
-    if (rc == 0 && then != now)
-        note(c, ES_STALE_BY_SCHEMAS);
-    return rc;
-}
-
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err) {
     struct check c = {.db = db, .p = p, .err = err};
     int rc = es_stream_filter_init(&c.streams, p->query, err);
     if (rc < 0)
         return rc;
     rc = check_records(&c, err);
-    if (rc == 0 && p->query->flags & ESDB_UPCAST)
-        rc = check_schemas(&c, err);
     es_stream_filter_release(&c.streams);
     if (rc == 0)
         *out = c.found;

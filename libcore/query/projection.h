@@ -39,13 +39,12 @@ bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct e
 /* In order of gravity. */
 enum es_stale {
     ES_NOT_STALE,
-    ES_STALE_BY_SCHEMAS,
     ES_STALE_BY_UNDELETION,
     ES_STALE_BY_ERASURE, /* or permanent deletion: the state must not be kept */
 };
 
 /* Finds out whether the events that the projection has passed have changed since. Deleting or truncating a stream is
- * no change: a state outlives its events. */
+ * no change: a state outlives its events. Schemas are compared separately (schema_compare.h). */
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
 
 /* Sets *out if the data of a saved state gives ES_STALE_BY_ERASURE. */

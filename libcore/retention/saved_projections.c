@@ -12,6 +12,7 @@
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/one_event.h"
+#include "libcore/schema/schema_compare.h"
 #include "libcore/subscription/subscription.h"
 
 static void release(struct es_saved_projection *p) {
@@ -24,6 +25,7 @@ static void release(struct es_saved_projection *p) {
 static int take_state(const esdb_subscription *sub, struct esdb_text data, struct es_saved_projection *p,
                       struct esdb_error *err) {
     enum es_stale stale = ES_NOT_STALE;
+    enum es_schema_difference schemas = ES_SCHEMAS_SAME;
     uint64_t created_us;
     if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
         p->must_rebuild = true;
@@ -35,8 +37,10 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
     p->made.passed = MAX(sub->state.position, p->made.position);
     if (es_sources_read(&p->made.sources, data, p->made.query) < 0)
         return es_fail(err, -ENOMEM, "%s", p->name);
-    const int rc = es_projection_check(sub->db, &p->made, &stale, err);
-    p->must_rebuild = stale != ES_NOT_STALE;
+    int rc = es_projection_check(sub->db, &p->made, &stale, err);
+    if (rc == 0)
+        rc = es_schemas_compare(sub->db, p->made.query, p->made.position, &schemas, err);
+    p->must_rebuild = stale != ES_NOT_STALE || schemas == ES_SCHEMAS_DIFFERENT;
     return rc;
 }
 

@@ -114,6 +114,9 @@ struct es_sub_change {
     const uint64_t *dropped; /* ES_SUB_DROPPED: their positions */
     size_t dropped_count;
     const struct es_sub_record *record;
+    /* Adds events that are committed together with the change, once for each try. A result other than 0 is returned. May be NULL. */
+    int (*add_events)(void *context, esdb_batch *b, struct esdb_error *err);
+    void *context;
     bool restates; /* the state is repeated, and keeps its time */
     bool deposes;  /* invalidates the current claim */
     bool frees;    /* ends the lease */

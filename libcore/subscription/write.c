@@ -40,6 +40,8 @@ int es_sub_write_state(esdb_subscription *s, struct es_sub_state *next, const st
     rc = es_system_add_next(s->batch, fmt_text(s->stream), s->state.version, es_sub_type(next->kind), &data, err);
     if (rc == 0 && change && !change->restates && es_sub_is_divided(s))
         rc = es_sub_parts_add(s, change, next->record, err);
+    if (rc == 0 && change && change->add_events)
+        rc = change->add_events(change->context, s->batch, err);
     bool waits = !change || !(change->flags & ESDB_SAVE_ASYNC) || es_sub_is_divided(s);
     if (rc == 0)
         rc = es_system_append(s->db, s->batch, waits ? 0 : ESDB_NO_WAIT, &receipt, err);

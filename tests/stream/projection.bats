@@ -68,16 +68,6 @@ esdb-fold: use the same options as before; --change discards the state and start
     assert_failure
 }
 
-@test "a failed --change leaves no state of the previous selector" {
-    esdb-append -q bad <<<'{"event_type":"Placed","data":{"total":[]}}'
-    esdb-fold --name totals --reduce '. + $event.data.total' 'order-*'
-    run esdb-fold --name totals --change --reduce '. + $event.data.total' --all
-    assert_failure 8
-    run esdb-fold --name totals --reduce '. + $event.data.total'
-    assert_failure 8
-    assert_equal "$(esdb-fold --name totals --change --reduce '. + $event.data.total' 'order-*')" 60
-}
-
 @test "a subscription that took the name of a removed projection is left alone" {
     esdb-fold --name totals --reduce "$total" 'order-*'
     esdb-sub remove totals

@@ -121,7 +121,7 @@ keep_one() {
     put ab 10
     put ac 100
     esdb-stream delete ab
-    for change in 'esdb-schema register -q Unrelated --version 1' 'esdb-stream undelete ab' 'esdb-scavenge -q --erase ac.100'; do
+    for change in 'esdb-schema register -q A --version 2 --step-jq 1=.' 'esdb-stream undelete ab' 'esdb-scavenge -q --erase ac.100'; do
         put a 4
         sum --upcast 'a*' --change >was
         keep_one a
