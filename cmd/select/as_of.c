@@ -53,12 +53,11 @@ static int refuse_unix_time(esdb *db, uint64_t position) {
     return ES_EXIT_USAGE;
 }
 
-int cmd_select_as_of(esdb *db, struct esdb_query *q) {
+static int find_as_of(esdb *db, struct esdb_query *q) {
     struct esdb_error err = {0};
     uint64_t us;
     int rc;
 
-    keep_to_tagged_version(q);
     if (!cmd_as_of_time(&us)) {
         as_of_end = q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX;
         return refuse_unix_time(db, q->as_of);
@@ -70,6 +69,16 @@ int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     else
         q->limit = 0; /* the store was still empty */
     return 0;
+}
+
+int cmd_select_as_of(esdb *db, struct esdb_query *q) {
+    keep_to_tagged_version(q);
+
+    const int status = find_as_of(db, q);
+
+    if (status == 0)
+        es_hint_at_past_schemas(db, q);
+    return status;
 }
 
 int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q) {

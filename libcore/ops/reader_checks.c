@@ -16,6 +16,7 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/lost_versions.h"
+#include "libcore/schema/schema_compare.h"
 #include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
@@ -248,6 +249,16 @@ void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
     if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE)
         es_hint("older events were archived; %s%s includes them", ES_ADVICE("--with-archive"),
                 check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
+}
+
+void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {
+    enum es_schema_difference schemas;
+
+    if (q->as_of == UINT64_MAX || !es_is_watched())
+        return;
+    if (es_schemas_compare(db, q, q->as_of + 1, &schemas, NULL) == 0 && schemas == ES_SCHEMAS_DIFFERENT)
+        es_hint("events are upcast with the schemas of that time, which have changed since; %s",
+                ES_ADVICE("for today's schemas, use --until TIME instead of --as-of"));
 }
 
 bool es_has_removed_until(esdb *db, uint64_t epoch_us) {

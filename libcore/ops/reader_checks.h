@@ -35,6 +35,9 @@ void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_pos
 /* Gives a hint if events in the range of the query were moved to archives. */
 void es_hint_at_archives(esdb *db, const struct esdb_query *q);
 
+/* Gives a hint if the query upcasts as of an earlier position, with schemas that have changed since. */
+void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q);
+
 /* Warns if the query names "$link:NAME" of a link without a program, which never has events. */
 void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q);
 
