@@ -81,7 +81,7 @@ ESDB_API void esdb_snapshots_free(struct esdb_snapshot *list, size_t count);
 ESDB_API int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
                                   struct esdb_error *err);
 
-/* Deletes all but the newest `keep` (>= 1) snapshots and that of an aggregate. *count as above; 0 if there are no others. */
+/* Deletes all but the newest `keep` (>= 1) snapshots and those that esdb-snapshot(1) spares. *count as above; it may be 0. */
 ESDB_API int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, size_t *count,
                                  struct esdb_error *err);
 
