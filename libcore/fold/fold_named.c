@@ -337,8 +337,8 @@ static int save_continued(struct named *n, struct esdb_error *err) {
     const int rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
     if (rc != 0)
         return rc;
-    if (schemas ==
-        ES_SCHEMAS_DIFFERENT) /* since the state was loaded; its new position could hide that from later runs */
+    /* If they have changed since the state was loaded, its new position could hide that from later runs. */
+    if (schemas == ES_SCHEMAS_DIFFERENT)
         return FOLD_AGAIN;
     const bool is_due = n->fold->state[0].events > 0 || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
     return is_due ? save(n, n->sub->record.made_since, err) : 0;
