@@ -70,6 +70,7 @@ struct es_consumer {
         char name[ESDB_LINK_NAME_MAX + 1]; /* "": none */
         uint64_t created_us;               /* of the newest link of that name that it knows; 0: none */
         uint64_t checked;                  /* no newer one was created before this position */
+        bool is_unsaved;                   /* the subscription has yet to note it in place of an earlier one */
     } link;
 
     uint64_t examined;   /* es_consumer_save_passed() has looked at the events before this position */

@@ -2,6 +2,7 @@
  * which link it has read, and warns before it delivers a copy of another. See consumer.h. */
 #include <stdio.h>
 
+#include "libcore/base/advice.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/link/link.h"
 
@@ -24,14 +25,18 @@ static int look_at_link(struct es_consumer *c, uint64_t saved_us, uint64_t posit
     const uint64_t known_us = c->link.created_us, created_us = es_link_exists(l) ? l->record.created_us : known_us;
     const bool is_another = known_us > 0 ? created_us != known_us : created_us > saved_us;
 
-    if (is_another && l->record.first_copy > 0) {
-        es_warn(ES_WARN_SAVED_STATE, "%s: has read an earlier link, and continues with the present %s", c->o->name,
-                l->name);
+    if (is_another && l->record.first_copy > 0 && !l->checkpoint.repeats_nothing) {
+        es_warn(
+            ES_WARN_SAVED_STATE,
+            "%s: has read an earlier link, and continues with the present %s, which may repeat its events; to go on "
+            "with a strict job, run it once with %s, or move it with esdb-sub seek",
+            c->o->name, l->name, ES_ADVICE("--no-warn saved-state"));
         rc = es_consumer_stop_if_in_doubt(c, position);
     }
     esdb_link_close(l);
     if (rc != 0)
         return rc;
+    c->link.is_unsaved |= is_another;
     c->link.created_us = created_us;
     c->link.checked = end;
     return 0;
@@ -65,8 +70,8 @@ static int load_note(struct es_consumer *c) {
 int es_consumer_recall_link(struct es_consumer *c, const struct esdb_subscription_info *info) {
     esdb_selector *selector = NULL;
 
-    (void)esdb_selector_read(info->selector, &selector,
-                             NULL); /* it is about to be replaced, or the cursor reports it */
+    /* An invalid selector is about to be replaced, or the cursor reports it. */
+    (void)esdb_selector_read(info->selector, &selector, NULL);
 
     const struct esdb_text recorded = selector ? link_of(esdb_selector_query(selector)) : FMT_TEXT("");
     const struct esdb_text name = c->o->query ? link_of(c->o->query) : recorded;

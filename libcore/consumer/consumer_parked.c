@@ -222,8 +222,8 @@ int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, co
     if (verdict < 0)
         return verdict;
 
-    int rc = es_reread(reader, c, p->position,
-                       e); /* afterwards, or an event that was just deleted would count as rejected */
+    /* In this order, an event that was just deleted does not count as rejected. */
+    int rc = es_reread(reader, c, p->position, e);
 
     if (rc == 0 && fmt_is_meta(e->stream_id) && !fmt_is_meta(p->stream_id)) /* a notice, which it no longer selects */
         return ESDB_END;

@@ -314,6 +314,8 @@ static int save_with_dropped(struct es_consumer *c, esdb_subscription *sub, uint
 int es_queue_save(struct es_consumer *c, esdb_subscription *sub, uint32_t part, uint64_t position,
                   const struct esdb_subscription_counts *more, unsigned flags) {
     sub->link_us = c->link.created_us;
+    sub->has_warned |= c->link.is_unsaved;
+    c->link.is_unsaved = false;
 
     int rc = es_queue_dropped_of(c, part) ? save_with_dropped(c, sub, part, position, more)
                                           : esdb_subscription_save(sub, position, more, flags, &c->err);

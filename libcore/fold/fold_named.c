@@ -17,7 +17,6 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
 #include "libcore/schema/schema_compare.h"
-#include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/subscription.h"
 
 #define LEASE_SLICE_MS 1000
@@ -53,7 +52,6 @@ struct named {
 
 /* Takes the requested query, or else the recorded one. They may differ only if the projection starts over. */
 static int choose_selector(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
-    esdb_cursor *cursor;
     if (!q) {
         n->selector = strdup(n->sub->record.selector);
         return n->selector ? 0 : es_fail(err, -ENOMEM, "%s", n->sub->name);
@@ -64,12 +62,7 @@ static int choose_selector(struct named *n, const struct esdb_query *q, bool ane
     if (!anew)
         return es_fail_stream(err, ESDB_EUSAGE, n->name, "exists with a different selector: %.*s",
                               (int)n->info.selector.len, n->info.selector.at);
-    rc = esdb_cursor_resume(n->db, q, NULL, 0, &cursor, err); /* says what is wrong with an invalid query */
-    if (rc != 0)
-        return rc;
-    esdb_cursor_close(cursor);
-    es_warn_of_foreign_names(q);
-    return 0;
+    return es_sub_check_query(n->db, q, err);
 }
 
 /* Only a process that watches a lease for its whole length can be sure that it has expired. */

@@ -41,6 +41,7 @@ struct es_link_checkpoint {
     char host[65]; /* of the runner; "": none */
     uint64_t pid;
     uint64_t node, lease_ms; /* in a replicated store: the runner's raft id, and its lease from this event on */
+    bool repeats_nothing;    /* the link began after all that an earlier one of its name has copied */
     bool is_lost;            /* by a restore or by damage: `position` is unknown */
 };
 

@@ -19,7 +19,7 @@ struct recreation {
 /* ---- readers that get the sources twice ---- */
 
 /* The checkpoint knows the last source only if the very last link of this name has made a copy. */
-static bool may_copy_again(const esdb_link *earlier, const struct esdb_link_definition *d) {
+bool es_link_may_copy_again(const esdb_link *earlier, const struct esdb_link_definition *d) {
     const struct es_link_checkpoint *c = &earlier->checkpoint;
     struct es_event_trace last_copy;
     if (!d->program.at || c->next_copy == 0)
@@ -150,7 +150,7 @@ void es_warn_of_recreated_link(const esdb_link *earlier, const struct esdb_link_
                                struct esdb_text selector) {
     if (earlier->record.version < 0)
         return;
-    const struct recreation r = {earlier, d, selector, may_copy_again(earlier, d)};
+    const struct recreation r = {earlier, d, selector, es_link_may_copy_again(earlier, d)};
     const struct es_reader_visit visit = {earlier->db, earlier->stream[ES_LINK_COPIES], warn_if_affected, &r};
     es_visit_readers(&visit, fmt_text(earlier->name));
 }

@@ -105,10 +105,9 @@ struct member {
 /* Subscriptions with the same selector, ascending by position, whose events are counted with a single cursor. */
 struct counted {
     struct member *member;
-    size_t count, begun; /* begun: the cursor has reached the positions of this many */
-    uint64_t events;     /* events returned by the cursor */
-    const struct es_sub_checkpoints
-        *parts; /* for a partitioned one as a whole, which is counted alone; otherwise NULL */
+    size_t count, begun;                    /* begun: the cursor has reached the positions of this many */
+    uint64_t events;                        /* events returned by the cursor */
+    const struct es_sub_checkpoints *parts; /* of a partitioned one, which is counted alone; or NULL */
 };
 
 /* An event matches: it is the first one for subscriptions that start after the previous event. */

@@ -481,8 +481,7 @@ static bool uses_now(struct esdb_text program) {
     return false;
 }
 
-/* An invalid query must not be recorded. */
-static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record *record, struct esdb_error *err) {
+int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *cursor;
     int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
     if (rc < 0)
@@ -492,7 +491,12 @@ static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record 
     if (q->select.at && uses_now(q->select))
         es_hint("the condition uses 'now', but each event is tested only once, and one that does not match then is "
                 "passed for good; to act on deadlines, run esdb-read with this condition periodically");
-    return esdb_selector_write(q, &record->selector, err);
+    return 0;
+}
+
+static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record *record, struct esdb_error *err) {
+    int rc = es_sub_check_query(db, q, err);
+    return rc < 0 ? rc : esdb_selector_write(q, &record->selector, err);
 }
 
 /* Carries out a change whose event also has the selector of `q`. */

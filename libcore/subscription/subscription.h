@@ -93,7 +93,7 @@ struct esdb_subscription {
     bool is_of_fold;       /* the handle is that of a projection's run */
     uint64_t checked;      /* for the next state, if that is more than state.checked */
     uint64_t link_us;      /* for the next state, unless it is 0 */
-    bool has_warned;       /* of a removal, so that the next state must be written */
+    bool has_warned;       /* of a removal or a new link, so that the next state must be written */
     bool held, claimed;
     bool leases; /* the holder's events start a lease */
     bool leased; /* and the newest one did */
@@ -157,6 +157,9 @@ int es_sub_draft(esdb *db, struct esdb_text name, const struct esdb_query *q, co
 /* Creates the subscription of a projection. *out has is_of_fold. */
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
                              struct esdb_error *err);
+
+/* Call before a query is recorded. Refuses an invalid one, and warns of one that will not select what was meant. */
+int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* Checks a starting position: beyond the end, future events would be skipped without notice. *checked: to a
  * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */

@@ -150,3 +150,22 @@ everything() { esdb-read --all --system --count; }
     assert_output --regexp 'has read an earlier link.*4567'
     assert_silent handle m --strict
 }
+
+@test "the warning of a new link ends after the advised run, and one that repeats nothing causes none" {
+    esdb-link create l s --jq .
+    esdb-link run --once
+    handle m --link l
+    esdb-link delete --with-stream l
+    esdb-link create l s --jq . --from pos:4
+    events 1 s | esdb-append -q
+    esdb-link run --once
+    run -0 handle m --strict
+    assert_output 4
+
+    esdb-link delete --with-stream l
+    esdb-link create l s --jq .
+    run -9 handle m --strict
+    assert_output --partial 'once with --no-warn saved-state'
+    assert_silent handle m --strict --no-warn saved-state
+    assert_silent handle m --strict
+}
