@@ -112,9 +112,17 @@ static int find_earlier_selection(const struct recreation *r, const struct es_na
     return 0;
 }
 
+/* A copy has a later position than its source, so a checkpoint among the ones says nothing about the others. */
+static const char *effect_on_subscription(const struct recreation *r) {
+    if (r->definition->program.at)
+        return "; it then gets all copies, even those of events that it has handled";
+    if (r->earlier->record.program.at)
+        return "; if it was behind, it then misses events, unless esdb-sub seek moves it back to the first of them";
+    return "";
+}
+
 static void warn_of_selection(const struct recreation *r, const struct es_named_reader *reader) {
     const esdb_link *l = r->earlier;
-    const bool may_repeat = r->definition->program.at && reader->kind == ES_READER_SUBSCRIPTION;
     char option[sizeof "--link=" + ES_SHELL_WORD_ROOM], advice[ES_WARNING_ROOM];
     snprintf(option, sizeof option, "--link=%s", ES_SHELL_WORD(l->name));
     if (reader->kind == ES_READER_PROJECTION && !r->definition->program.at && r->definition->start > 0)
@@ -125,7 +133,7 @@ static void warn_of_selection(const struct recreation *r, const struct es_named_
     es_warn(ES_WARN_AFFECTED_CONSUMERS,
             "%s: %s %s keeps the selection of the earlier link; if it should read the new one, %s%s", l->name,
             reader->noun, reader->name, advice,
-            may_repeat ? "; it then gets all copies, even those of events that it has handled" : "");
+            reader->kind == ES_READER_SUBSCRIPTION ? effect_on_subscription(r) : "");
 }
 
 /* ---- both ---- */

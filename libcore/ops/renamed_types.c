@@ -61,6 +61,9 @@ static bool tell_if_left_behind(const struct renaming *r, const struct es_named_
     snprintf(problem, sizeof problem, "%s %s %s %.*s, but not its new name %.*s", reader->noun, reader->name, verb,
              (int)former.len, former.at, (int)current.len, current.at);
     es_advise_redefining(r->db, reader, remedy, advice);
+    if (!(q->flags & (ESDB_UPCAST | ESDB_INVERT)))
+        snprintf(advice + strlen(advice), sizeof advice - strlen(advice),
+                 "; its program must know the new name first, because --upcast gives it to old events too");
     r->tell(r->context, problem, advice);
     return true;
 }

@@ -98,7 +98,11 @@ static void report(const esdb_subscription *s, const struct es_seek *seek, const
     struct esdb_error why = {0};
     if (old->lowest == seek->position && old->highest == seek->position)
         return;
-    es_hint("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
+    if (old->count > 1)
+        es_hint("%s: moved all %u partitions to position %" PRIu64 "; the slowest was at %" PRIu64, s->name, old->count,
+                seek->position, old->lowest);
+    else
+        es_hint("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
     if (find_effect(s, old, seek->position, &effect, &why) != 0) {
         if (lies_ahead(seek))
             es_warn(ES_WARN_CLOCK,
@@ -106,9 +110,9 @@ static void report(const esdb_subscription *s, const struct es_seek *seek, const
                     old->lowest);
         es_hint("%s: cannot count the events in between: %s", s->name, why.text);
     } else if (lies_ahead(seek) && effect.skipped > 0) {
-        es_warn(ES_WARN_CLOCK, SKIPS_ALL "; to go back, run: esdb-sub seek -S %s %s pos:%" PRIu64, s->name,
-                effect.skipped, plural(effect.skipped), ES_SHELL_WORD(esdb_path(s->db)), ES_SHELL_OPERAND(s->name),
-                old->lowest);
+        es_warn(ES_WARN_CLOCK, SKIPS_ALL "; to go back%s, run: esdb-sub seek -S %s %s pos:%" PRIu64, s->name,
+                effect.skipped, plural(effect.skipped), old->count > 1 ? " to where the slowest partition was" : "",
+                ES_SHELL_WORD(esdb_path(s->db)), ES_SHELL_OPERAND(s->name), old->lowest);
     } else {
         es_seek_describe(&effect, s->name, es_hint);
     }
