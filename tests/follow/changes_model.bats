@@ -1,0 +1,9 @@
+#!/usr/bin/env bats
+# A few seeds of changes_model.py. Any five in a row include a group and a subscription by address.
+load ../lib/load
+
+@test "seeks, changes of filters, retries and kills lose no event, and a dry run lists what comes next" {
+    TMPDIR=$BATS_TEST_TMPDIR run "$BATS_TEST_DIRNAME/changes_model.py" --tools "$BUILD_DIR/bin" --seeds 5 3>&-
+    assert_success
+    assert_output '5 seeds pass, 0 fail'
+}
