@@ -18,6 +18,7 @@ from world import BUILD, Process, children, ids_in, wait_for
 HANDLER = 'cat; case $ESDB_EVENT_ID in *gate*) flock -s gate true ;; esac'
 LOOP = 'while read -r e; do printf "%s\\n" "$e" >>"$OUT"; case $e in *gate*) flock -s gate true ;; esac; echo ok; done'
 IN_PORTIONS = 'status=0; while "$@" >"$0" || status=$?; [ -s "$0" ]; do cat "$0"; done; exit $status'
+LOOK_FIRST = '"$@" --dry-run; status=$?; "$@" >/dev/null 2>&1; exit $status'
 REMOVED = re.compile('retention removed')
 
 
@@ -283,6 +284,18 @@ class LimitedTail(NamedTail):
         if follows:
             return [*super().command(follows), '--limit', '1000000']
         return ['sh', '-c', IN_PORTIONS, f'{self.id}.portion', *super().command(follows), '--limit', '7']
+
+
+class DryRun(NamedTail):
+    """When it catches up, only the events and reports of a dry run count. A real run then moves the checkpoint."""
+    name = '--dry-run'
+
+    def command(self, follows: bool) -> list[str]:
+        return super().command(follows) if follows else ['sh', '-c', LOOK_FIRST, 'sh', *super().command(follows)]
+
+    def reports(self) -> set[int]:
+        """An event that the real run parks is no report."""
+        return Consumer.reports(self)
 
 
 class Exec(NamedTail):
@@ -613,6 +626,6 @@ class OverlappingImport(Import):
         return ['bash', '-c', self.piped(follows, 1, '--map event_id=.id --skip-known --map epoch_us=.time --raise-times')]
 
 
-ALL = [FromPosition, CursorFile, Sql, NamedTail, LimitedTail, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link, Projection,
-       CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
+ALL = [FromPosition, CursorFile, Sql, NamedTail, LimitedTail, DryRun, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link,
+       Projection, CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
        PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, FinishedImport, CursorImport, OverlappingImport]
