@@ -107,7 +107,7 @@ class Run:
     def check_order(self) -> None:
         """A retry may come at any time with --park event. Otherwise it precedes the later events of its stream, or of all streams."""
         world = self.world
-        with_retries = [p for p, _ in self.attempts if p in self.waiting | self.retried]
+        with_retries = [p for p, _ in self.attempts]
         order = [p for p in with_retries if p in self.waiting or world.park == 'stop']
         require(world.comparable(order) == world.comparable(sorted(order)), f'delivered out of order: {order}')
         if world.park == 'stream':
