@@ -267,6 +267,8 @@ int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop);
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
 /* Returns whether this process delivers the events of a stream. */
 bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id);
+/* Returns 1 if a cursor that has come to `position` delivers a parked event by itself, 0 if that needs a retry, or a code. */
+int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p, uint64_t position);
 /* Reads a parked event for a retry. ESDB_END: it no longer exists. ES_UNSELECTED: it was parked because --select failed on it, and
  * the selector now rejects it. */
 struct es_rereader;

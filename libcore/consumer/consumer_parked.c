@@ -230,10 +230,17 @@ int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, co
     return rc != 0 ? rc : verdict;
 }
 
-static bool is_left_to_replay(const struct es_consumer *c, const struct esdb_parked *p) {
-    uint64_t position = c->group ? es_group_position(c, p->stream_id) : es_consumer_position(c);
+int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p, uint64_t position) {
+    const struct esdb_event e = {.position = p->position, .stream_id = p->stream_id};
 
-    return es_replay_is_delivering(&c->replay, p->position) || es_replay_will_reach(c, p, position);
+    if (es_replay_is_delivering(&c->replay, p->position))
+        return 1;
+    if (p->position < position || es_recorded_of(&c->recorded, &e) == ES_RECORDED_SETTLED)
+        return 0;
+
+    int verdict = select_again(c, p->position);
+
+    return verdict < 0 ? verdict : verdict != ES_UNSELECTED;
 }
 
 /* Delivers a parked event again; `p` is its record. */
@@ -243,8 +250,11 @@ static int give_one(struct es_consumer *c, struct es_rereader *reader, struct es
     uint64_t *retries;
     int rc;
 
-    if (!es_consumer_serves(c, p->stream_id) || is_left_to_replay(c, p))
+    if (!es_consumer_serves(c, p->stream_id))
         return 0;
+    rc = es_consumer_replay_covers(c, p, c->group ? es_group_position(c, p->stream_id) : es_consumer_position(c));
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
     if (c->group)
         es_group_retry(c, p->stream_id);
     rc = es_consumer_read_retry(c, reader, p, &e);

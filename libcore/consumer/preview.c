@@ -69,8 +69,8 @@ struct preview {
     const struct es_printer *printer;
     struct es_sub_checkpoints checkpoints;
     struct es_held_streams held;
-    struct esdb_parked_entry *parked; /* owned; `retry` is cleared when an event has had its turn */
-    size_t parked_count, parked_passed;
+    struct esdb_parked_entry *parked; /* owned */
+    size_t parked_count;
     uint64_t held_back; /* events that would be parked behind an earlier one of their stream */
     bool has_stopped;
 };
@@ -87,7 +87,7 @@ static int show(struct preview *v, const struct esdb_event *e) {
     es_held_remove(&v->held, e->stream_id, e->position);
     if (es_held_blocks(&v->held, c, e->stream_id, e->event_type, e->position)) {
         v->held_back++;
-        return 0;
+        return es_held_add(&v->held, e->stream_id, e->position);
     }
 
     int rc = v->printer->print(c->hooks.context, e);
@@ -97,20 +97,17 @@ static int show(struct preview *v, const struct esdb_event *e) {
 
 static int show_retry(struct preview *v, struct es_rereader *reader, const struct esdb_parked *p) {
     struct esdb_event e;
-    int rc = es_consumer_read_retry(v->c, reader, p, &e);
+    int rc = es_consumer_replay_covers(v->c, p, es_sub_checkpoint_of(&v->checkpoints, p->stream_id));
 
+    if (rc != 0)
+        return rc;
+    rc = es_consumer_read_retry(v->c, reader, p, &e);
     if (rc == ESDB_END)
         es_consumer_tell(v->c, "position %llu " ES_RETRY_IS_GONE, (unsigned long long)p->position);
     return rc == 0 ? show(v, &e) : rc;
 }
 
-static bool is_due(const struct preview *v, const struct esdb_parked *p, bool is_at_end) {
-    if (!es_consumer_serves(v->c, p->stream_id))
-        return false;
-    return is_at_end || !es_replay_will_reach(v->c, p, es_sub_checkpoint_of(&v->checkpoints, p->stream_id));
-}
-
-static int show_retries(struct preview *v, bool is_at_end) {
+static int show_retries(struct preview *v) {
     struct es_consumer *c = v->c;
     struct es_rereader reader = {0};
     int rc = 0;
@@ -122,20 +119,12 @@ static int show_retries(struct preview *v, bool is_at_end) {
         if (!v->parked[i].retry)
             continue;
         rc = esdb_parked_get(c->db, es_consumer_name(c), &v->parked[i], &p, &texts, &c->err);
-        if (rc == 0 && is_due(v, &p, is_at_end)) {
-            v->parked[i].retry = false;
+        if (rc == 0 && es_consumer_serves(c, p.stream_id))
             rc = show_retry(v, &reader, &p);
-        }
         free(texts);
     }
     es_rereader_release(&reader);
     return rc < 0 ? rc : 0;
-}
-
-static void cancel_retry(struct preview *v, uint64_t position) {
-    for (; v->parked_passed < v->parked_count && v->parked[v->parked_passed].position <= position; v->parked_passed++)
-        if (v->parked[v->parked_passed].position == position)
-            v->parked[v->parked_passed].retry = false;
 }
 
 static int pass_unselected(struct preview *v, const struct esdb_event *e) {
@@ -159,7 +148,6 @@ static int show_waiting(struct preview *v) {
         if (rc != 0 || e.position < es_sub_checkpoint_of(&v->checkpoints, e.stream_id) ||
             es_recorded_of(&c->recorded, &e) == ES_RECORDED_SETTLED)
             continue;
-        cancel_retry(v, e.position);
         rc = c->failed_select.code != 0 ? pass_unselected(v, &e) : show(v, &e);
     }
     return rc < 0 ? rc : 0;
@@ -171,10 +159,10 @@ static int show_all(struct preview *v) {
                                                : es_consumer_check_overtaking(c, &v->has_stopped);
 
     if (rc == 0 && c->parking.mode != ES_PARK_EVENT) /* where order matters, retries go first */
-        rc = show_retries(v, false);
+        rc = show_retries(v);
     if (rc == 0)
         rc = show_waiting(v);
-    return rc != 0 ? rc : show_retries(v, true);
+    return rc == 0 && c->parking.mode == ES_PARK_EVENT ? show_retries(v) : rc;
 }
 
 int es_preview_print(struct es_consumer *c, const struct es_printer *printer, bool *has_stopped) {

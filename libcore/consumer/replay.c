@@ -69,9 +69,3 @@ bool es_replay_is_delivering(const struct es_replay *r, uint64_t position) {
 
     return found && found->is_delivering;
 }
-
-bool es_replay_will_reach(const struct es_consumer *c, const struct esdb_parked *p, uint64_t position) {
-    const struct esdb_event e = {.position = p->position, .stream_id = p->stream_id};
-
-    return p->position >= position && es_recorded_of(&c->recorded, &e) != ES_RECORDED_SETTLED;
-}

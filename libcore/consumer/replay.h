@@ -26,7 +26,4 @@ void es_replay_end(struct es_replay *r, uint64_t position);
 /* Returns whether this is a parked event between those two calls. */
 bool es_replay_is_delivering(const struct es_replay *r, uint64_t position);
 
-/* Returns whether a cursor that has come to `position` has yet to reach a parked event, and will not skip it as answered. */
-bool es_replay_will_reach(const struct es_consumer *c, const struct esdb_parked *p, uint64_t position);
-
 #endif

@@ -5,6 +5,7 @@ Each step is judged by the subscription's checkpoint and parked events before an
 methods of Run. A failure prints its seed and its commands. The last line counts the seeds."""
 
 import argparse
+import itertools
 import json
 import os
 import random
@@ -107,7 +108,9 @@ class Run:
     def check_order(self) -> None:
         """A retry may come at any time with --park event. Otherwise it precedes the later events of its stream, or of all streams."""
         world = self.world
-        with_retries = [p for p, _ in self.attempts]
+        first = itertools.takewhile(lambda p: p not in self.waiting, (p for p, _ in self.attempts))
+        outside_replay = {p for p in first if p >= self.before.checkpoint}  # no longer selected, so their retries go first
+        with_retries = [p for p, _ in self.attempts if p not in outside_replay]
         order = [p for p in with_retries if p in self.waiting or world.park == 'stop']
         require(world.comparable(order) == world.comparable(sorted(order)), f'delivered out of order: {order}')
         if world.park == 'stream':
