@@ -9,6 +9,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/sparse_memory.h"
 
 #define KEPT_BYTES (16u << 20)   /* of decompressed blocks stay in memory, in addition to the largest request */
 #define SLOTS 8u                 /* blocks cached for reading single events */
@@ -107,7 +108,7 @@ static void release_block(const struct es_decompressed *u, uint32_t block) {
     for (size_t i = first; i < end && i < fmt_compressed_count(&u->from->header); i++)
         if (u->used[i])
             return;
-    es_forget_pages(u->at, first * size, end * size);
+    es_sparse_release(u->at + first * size, per_page * size);
 }
 
 static void drop_oldest(struct es_block_memory *m) {
@@ -134,9 +135,10 @@ int es_decompressed_open(struct es_decompressed *u, const struct es_compressed *
     size_t len = (size_t)count * from->header.block_size;
     struct es_decompressed made = {.from = from, .memory = memory, .ascending = ascending};
     void *at;
-    int rc = make_room(memory, count) && (made.used = calloc(count, sizeof *made.used))
-                 ? es_map_memory(len, ascending, &at)
-                 : -ENOMEM;
+    if (!make_room(memory, count) || !(made.used = calloc(count, sizeof *made.used)))
+        return -ENOMEM;
+    /* A scan has one content at a time, but a handle may have one for every segment. */
+    int rc = ascending ? es_map_memory(len, true, &at) : es_sparse_map(len, &at);
     if (rc < 0) {
         free(made.used);
         return rc;
@@ -229,7 +231,10 @@ const unsigned char *es_decompressed_need(void *context, size_t from, size_t to)
             continue;
         while (m->count == m->room || (m->count > 0 && m->bytes + s->block_size > m->asked_max + KEPT_BYTES))
             drop_oldest(m);
-        es_compressed_block(u->from, m, i, u->at + (size_t)i * s->block_size);
+        unsigned char *block = u->at + (size_t)i * s->block_size;
+        if (!u->ascending)
+            es_claim_pages(block, s->block_size); /* only saves a fault for each page */
+        es_compressed_block(u->from, m, i, block);
         u->used[i] = m->now;
         if (u->ascending)
             continue;
