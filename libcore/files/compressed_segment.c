@@ -12,6 +12,7 @@
 #include "libcore/os/sparse_memory.h"
 
 #define KEPT_BYTES (16u << 20)   /* of decompressed blocks stay in memory, in addition to the largest request */
+#define EVICT_BYTES (512u << 10) /* of adjacent blocks are evicted together, which saves system calls */
 #define SLOTS 8u                 /* blocks cached for reading single events */
 #define GONE 512u                /* evicted blocks that are remembered */
 #define AGAIN_MAX 16u            /* evicted blocks that were requested again: with so many, there are too few slots */
@@ -100,31 +101,52 @@ static void enqueue(struct es_block_memory *m, struct es_decompressed *content, 
     m->queue[(m->first + m->count++) % m->room] = (struct here){content, block, m->now};
 }
 
-/* Gives the memory of an evicted block back. Where a page holds several blocks, it goes with the last of them. */
-static void release_block(const struct es_decompressed *u, uint32_t block) {
+/* Gives the memory of the evicted blocks first .. end back. Where a page holds several blocks, it goes with the last of them. */
+static void release_blocks(const struct es_decompressed *u, size_t first, size_t end) {
     const size_t size = u->from->header.block_size, page = (size_t)sysconf(_SC_PAGESIZE);
-    const size_t per_page = page > size ? page / size : 1;
-    const size_t first = block - block % per_page, end = first + per_page;
-    for (size_t i = first; i < end && i < fmt_compressed_count(&u->from->header); i++)
-        if (u->used[i])
-            return;
-    es_sparse_release(u->at + first * size, per_page * size);
+    const size_t per_page = page > size ? page / size : 1, count = fmt_compressed_count(&u->from->header);
+    while (first % per_page != 0 && !u->used[first - 1])
+        first--;
+    while (end % per_page != 0 && (end >= count || !u->used[end]))
+        end++;
+    first = (first + per_page - 1) / per_page * per_page;
+    end -= end % per_page;
+    if (first < end)
+        es_sparse_release(u->at + first * size, (end - first) * size);
 }
 
-static void drop_oldest(struct es_block_memory *m) {
+static struct here dequeue(struct es_block_memory *m) {
     struct here h = m->queue[m->first];
     m->first = (m->first + 1) % m->room;
     m->count--;
+    return h;
+}
+
+/* Returns whether a block was requested again, or belongs to the current request. */
+static bool is_wanted(const struct es_block_memory *m, const struct here *h) {
+    const uint64_t used = h->content->used[h->block];
+    return used > h->since || used == m->now;
+}
+
+static bool is_next_to_go(const struct es_block_memory *m, const struct es_decompressed *content, uint32_t block) {
+    const struct here *h = &m->queue[m->first];
+    return m->count > 0 && h->content == content && h->block == block && !is_wanted(m, h);
+}
+
+static void drop_oldest(struct es_block_memory *m) {
+    struct here h = dequeue(m);
     if (!h.content)
         return;
-    if (h.content->used[h.block] > h.since) {
+    if (is_wanted(m, &h)) {
         enqueue(m, h.content, h.block);
         return;
     }
-    uint32_t size = h.content->from->header.block_size;
-    h.content->used[h.block] = 0;
-    release_block(h.content, h.block);
-    m->bytes -= size;
+    uint32_t size = h.content->from->header.block_size, count = 1;
+    for (; count < EVICT_BYTES / size && is_next_to_go(m, h.content, h.block + count); count++)
+        dequeue(m);
+    memset(h.content->used + h.block, 0, count * sizeof *h.content->used);
+    release_blocks(h.content, h.block, h.block + count);
+    m->bytes -= (uint64_t)count * size;
 }
 
 /* ---- the content ---- */
@@ -229,7 +251,8 @@ const unsigned char *es_decompressed_need(void *context, size_t from, size_t to)
     for (uint32_t i = first; i <= last; i++) {
         if (u->used[i])
             continue;
-        while (m->count == m->room || (m->count > 0 && m->bytes + s->block_size > m->asked_max + KEPT_BYTES))
+        while (m->count == m->room ||
+               (m->count > 0 && m->bytes + s->block_size > m->asked_max + KEPT_BYTES + EVICT_BYTES))
             drop_oldest(m);
         unsigned char *block = u->at + (size_t)i * s->block_size;
         if (!u->ascending)

@@ -127,6 +127,31 @@ static void memory_is_bounded_in_any_order(void **state) {
     free(content);
 }
 
+/* All other blocks are in demand when the memory becomes full in the middle of a request. */
+static void a_request_does_not_evict_its_own_blocks(void **state) {
+    (void)state;
+    enum { SIZE = 20 * MIB, STEP = 3 * FMT_COMPRESSED_BLOCK };
+    unsigned char *content = make_content(SIZE);
+    struct es_compressed p;
+    struct es_decompressed u;
+    uint64_t written;
+    int fd = pack(content, SIZE, &written);
+    struct es_block_memory *m = es_block_memory_new();
+    open_compressed(fd, written, &p);
+    assert_int_equal(es_decompressed_open(&u, &p, m, false), 0);
+    for (size_t at = FMT_COMPRESSED_BLOCK; at < 17 * MIB; at += STEP) {
+        for (size_t earlier = 0; earlier < at; earlier += FMT_COMPRESSED_BLOCK)
+            es_decompressed_need(&u, earlier, earlier + 1);
+        es_decompressed_need(&u, at, at + STEP);
+        assert_int_equal(memcmp(u.at + at, content + at, STEP), 0);
+    }
+    es_decompressed_close(&u);
+    es_block_memory_free(m);
+    es_compressed_close(&p);
+    close(fd);
+    free(content);
+}
+
 static void an_ascending_reader_keeps_little(void **state) {
     (void)state;
     enum { SIZE = 40 * MIB };
@@ -347,6 +372,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_compressed_comes_back),
         cmocka_unit_test(memory_is_bounded_in_any_order),
+        cmocka_unit_test(a_request_does_not_evict_its_own_blocks),
         cmocka_unit_test(an_ascending_reader_keeps_little),
         cmocka_unit_test(single_reads_go_through_a_few_blocks_unless_they_want_the_same_again),
         cmocka_unit_test(a_damaged_block_reads_as_zeros_and_costs_no_other),
