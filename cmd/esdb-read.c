@@ -113,7 +113,7 @@ struct answer {
     struct cmd_progress progress;
     uint64_t end; /* of the store, for the progress; 0: none is shown */
     bool explains, explains_in_json;
-    unsigned threads; /* 0: one per core */
+    unsigned threads; /* 0: the default */
     uint64_t count, last_position, begin_us;
     struct es_scan_transform transform; /* what the threads do for --jq */
 };

@@ -1,11 +1,12 @@
 #include "cmd/process/write_behind.h"
 
 #include <pthread.h>
-#include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "libcore/os/read_budget.h"
 
 #define STACK_SIZE (256u << 10)
 
@@ -26,11 +27,10 @@ static void *work(void *unused) {
 
 static bool is_worthwhile(void) {
     struct stat output, messages;
-    cpu_set_t processors;
     if (fstat(STDOUT_FILENO, &output) == 0 && fstat(STDERR_FILENO, &messages) == 0 &&
         messages.st_dev == output.st_dev && messages.st_ino == output.st_ino)
         return false; /* a message could land within a line */
-    return sched_getaffinity(0, sizeof processors, &processors) != 0 || CPU_COUNT(&processors) > 1;
+    return es_read_budget(1, true).has_spare_core;
 }
 
 static bool start(void) {

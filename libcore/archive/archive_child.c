@@ -154,12 +154,12 @@ static int converse(struct run *r, struct esdb_error *err) {
         int n = es_poll(&p, 1, 1000);
         if (n < 0 && n != -EINTR)
             return refused(r, n, "waiting for the helper " HELPER, err);
-        if (n > 0)
+        if (n > 0 && p.revents & (POLLIN | POLLHUP | POLLERR))
+            rc = pull(r, &more, err);
+        if (n > 0) /* only now, because the receiver of the output may have waited */
             heard = es_monotonic_ms();
         else if (es_monotonic_ms() - heard > SILENCE_MS)
             return refused(r, ESDB_EUNAVAILABLE, "the helper " HELPER " has not responded for 60 s", err);
-        if (n > 0 && p.revents & (POLLIN | POLLHUP | POLLERR))
-            rc = pull(r, &more, err);
     }
     return rc < 0 || r->ended ? rc : hung_up(r, err);
 }

@@ -6,6 +6,7 @@
 #include "libcore/filter/log_time.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/tally.h"
+#include "libcore/os/read_budget.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/read_ahead.h"
 
@@ -48,6 +49,10 @@ static struct es_preparer preparer_for(enum es_scan_purpose purpose, const void 
     return (struct es_preparer){.prepare = purpose == ES_SCAN_JSON ? prepare_json : NULL};
 }
 
+static bool is_export(const struct es_filter *filter, enum es_scan_purpose purpose) {
+    return !filter->any && purpose != ES_SCAN_TALLY && purpose != ES_SCAN_JQ;
+}
+
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject) {
     if (purpose == ES_SCAN_TALLY && c->filter.parser)
         parse_only_for(subject, &c->filter);
@@ -56,7 +61,8 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
     struct es_sieve sieve = {.filter = reader->filter,
                              .streams = by_name ? &reader->streams : NULL,
                              .to_position = reader->to_position,
-                             .until_us = reader->until_us};
+                             .until_us = reader->until_us,
+                             .is_export = is_export(&reader->filter, purpose)};
     bool is_merge = reader->state == MERGE;
     bool wants_each = !reader->filter.any && (is_merge || reader->flags & ESDB_ALL);
     if ((reader->state != SCAN && !is_merge) || (c->left < FEW_EVENTS && wants_each))
@@ -74,7 +80,8 @@ void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enu
     const struct es_filter *filter = es_archive_cursor_filter(c);
     if (purpose == ES_SCAN_TALLY && filter->parser)
         parse_only_for(subject, filter);
-    es_archive_cursor_read_ahead(c, es_read_ahead_threads(threads), preparer_for(purpose, subject));
+    const struct es_read_budget budget = es_read_budget(threads, is_export(filter, purpose));
+    es_archive_cursor_read_ahead(c, budget.threads, preparer_for(purpose, subject));
 }
 
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {

@@ -19,7 +19,7 @@ struct es_scan_transform {
 };
 
 /* Call before the first event. If the cursor turns out to scan much of the log forwards, or to read long named streams,
- * so many threads (0: one per core) will read, check and filter it. Its results are the same. `subject`, the esdb_tally,
+ * so many threads (see es_read_budget()) will read, check and filter it. Its results are the same. `subject`, the esdb_tally,
  * es_scan_transform or es_preparer of the purpose, is borrowed until the cursor is closed. */
 void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose, const void *subject);
 

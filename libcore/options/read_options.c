@@ -68,7 +68,7 @@ const struct es_option es_read_result_options[] = {
     {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen",
      .flags = ES_ON_CLIENT | ES_ONCE | ES_NEWER},
     {0, "no-pager", NULL, "do not use $PAGER on a terminal", .flags = ES_ON_CLIENT | ES_NEWER},
-    {0, "threads", "N", "scan with up to N threads (default: one per core)", .flags = ES_ON_CLIENT | ES_NEWER,
+    {0, "threads", "N", "scan with up to N threads (default: by cores and limits)", .flags = ES_ON_CLIENT | ES_NEWER,
      .other_names = "-j --jobs --parallel"},
     {0, "explain", "[FORM]", "report on stderr how the events were found: text (default) or json",
      .flags = ES_REMOTE | ES_BY_TOOL,

@@ -4,9 +4,9 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "libcore/os/control_group.h"
 #include "libcore/os/descriptors.h"
 
-#define TEXT_ROOM 8192                /* memory.stat has about 2 KiB */
 #define UNLIMITED (UINT64_C(1) << 62) /* version 1 writes "no limit" as a number above this */
 
 /* The files of a control group. */
@@ -32,19 +32,7 @@ static const struct version v1 = {.source = "cgroup1",
                                   .shared = "total_shmem ",
                                   .swap_limit = "memory.memsw.limit_in_bytes"};
 
-static bool read_text(const char *directory, const char *name, char text[TEXT_ROOM]) {
-    char path[PATH_MAX];
-    size_t len = 0;
-    ssize_t n = snprintf(path, sizeof path, "%s/%s", directory, name);
-    int fd = n > 0 && (size_t)n < sizeof path ? es_above_stdio(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) : -1;
-    if (fd < 0)
-        return false;
-    while ((n = read(fd, text + len, TEXT_ROOM - 1 - len)) > 0)
-        len += (size_t)n;
-    close(fd);
-    text[len] = '\0';
-    return len > 0;
-}
+static const struct version *const versions[] = {[ES_CGROUP_V1] = &v1, [ES_CGROUP_V2] = &v2};
 
 /* Returns the rest of the first line that begins with `key`; NULL: there is none. */
 static const char *after(const char *text, const char *key) {
@@ -71,8 +59,8 @@ static unsigned hundredths_after(const char *text, const char *key) {
 }
 
 static bool read_stall(const char *directory, const char *name, struct esdb_memory *m) {
-    char text[TEXT_ROOM];
-    if (!read_text(directory, name, text))
+    char text[ES_KERNEL_TEXT_ROOM];
+    if (!es_kernel_text(directory, name, text))
         return false;
     m->stall_some = hundredths_after(text, "some avg10=");
     m->stall_full = hundredths_after(text, "full avg10=");
@@ -95,18 +83,18 @@ struct group {
 
 /* Returns whether the directory is a memory control group of that version. */
 static bool load_group(const char *directory, const struct version *v, struct group *g) {
-    char text[TEXT_ROOM];
+    char text[ES_KERNEL_TEXT_ROOM];
     *g = (struct group){0};
-    if (!read_text(directory, v->limit, text))
+    if (!es_kernel_text(directory, v->limit, text))
         return false;
     uint64_t limit = number_after(text, "");
-    uint64_t high = v->high && read_text(directory, v->high, text) ? number_after(text, "") : 0;
-    if (limit >= UNLIMITED || (limit == 0 && high == 0) || !read_text(directory, v->usage, text))
+    uint64_t high = v->high && es_kernel_text(directory, v->high, text) ? number_after(text, "") : 0;
+    if (limit >= UNLIMITED || (limit == 0 && high == 0) || !es_kernel_text(directory, v->usage, text))
         return true;
     g->limit = limit;
     g->high = high;
     g->usage = number_after(text, "");
-    if (read_text(directory, "memory.stat", text)) {
+    if (es_kernel_text(directory, "memory.stat", text)) {
         g->inactive = number_after(text, v->inactive);
         g->held = number_after(text, v->anonymous) + number_after(text, v->shared);
     }
@@ -125,46 +113,13 @@ static bool read_group(const char *directory, const struct version *v, struct es
     return exists;
 }
 
-/* Finds the process's group in the lines "ID:CONTROLLERS:PATH". Version 1 has precedence: where both exist, it has the
- * memory controller. NULL: none. */
-static const struct version *find_group(char *lines, const char **path) {
-    const struct version *found = NULL;
-    for (char *line; (line = strsep(&lines, "\n"));) {
-        strsep(&line, ":");
-        char *controllers = strsep(&line, ":");
-        for (char *name; line && (name = strsep(&controllers, ","));)
-            if (strcmp(name, "memory") == 0 || (*name == '\0' && !found)) {
-                found = *name ? &v1 : &v2;
-                *path = line;
-            }
-    }
-    return found;
-}
-
-/* Calls visit() for the process's group and for those above it. In a container only the topmost of them may exist. */
-static void each_group(const char *root, void (*visit)(void *context, const char *directory, const struct version *v),
-                       void *context) {
-    char lines[TEXT_ROOM], directory[PATH_MAX];
-    const char *path = NULL;
-    const struct version *v = read_text(root, "proc/self/cgroup", lines) ? find_group(lines, &path) : NULL;
-    if (!v)
-        return;
-    size_t top = strlen(root) + strlen(v->mount);
-    int n = snprintf(directory, sizeof directory, "%s%s%s", root, v->mount, strcmp(path, "/") == 0 ? "" : path);
-    if (n < 0 || (size_t)n >= sizeof directory)
-        return;
-    for (char *end = directory + n; end; end = strrchr(directory + top, '/')) {
-        *end = '\0';
-        visit(context, directory, v);
-    }
-}
-
 struct fullest {
     struct esdb_memory *memory;
     bool has_stall; /* from the innermost group that has any */
 };
 
-static void find_fullest(void *context, const char *directory, const struct version *v) {
+static void find_fullest(void *context, const char *directory, enum es_cgroup_version version) {
+    const struct version *v = versions[version];
     struct fullest *f = context;
     read_group(directory, v, f->memory);
     f->has_stall = f->has_stall || read_stall(directory, "memory.pressure", f->memory);
@@ -172,8 +127,8 @@ static void find_fullest(void *context, const char *directory, const struct vers
 
 /* The machine's stalls include those of other groups at their own limits, so they count only if its memory is scarce. */
 static void read_machine(const char *root, bool with_stall, struct esdb_memory *m) {
-    char text[TEXT_ROOM];
-    if (!read_text(root, "proc/meminfo", text) || !after(text, "MemAvailable:"))
+    char text[ES_KERNEL_TEXT_ROOM];
+    if (!es_kernel_text(root, "proc/meminfo", text) || !after(text, "MemAvailable:"))
         return;
     uint64_t total = number_after(text, "MemTotal:") << 10, available = number_after(text, "MemAvailable:") << 10;
     keep_fuller(m, "system", minus(total, available), total);
@@ -202,7 +157,7 @@ bool es_pressure_read_below(const char *root, const char *cgroup, struct esdb_me
         return true;
     }
     struct fullest f = {.memory = out};
-    each_group(root, find_fullest, &f);
+    es_cgroup_each(root, "memory", find_fullest, &f);
     read_machine(root, !f.has_stall, out);
     return true;
 }
@@ -213,9 +168,8 @@ bool es_pressure_read(const char *cgroup, struct esdb_memory *out) {
 
 /* The fourth field of a mount is its root, as seen from the namespace. Of several at one place, the last is on top. */
 bool es_cgroup_is_hidden(const char *root) {
-    char lines[TEXT_ROOM], file[PATH_MAX];
-    const char *path;
-    const struct version *v = read_text(root, "proc/self/cgroup", lines) ? find_group(lines, &path) : NULL;
+    char file[PATH_MAX];
+    const struct version *v = versions[es_cgroup_version_of(root, "memory")];
     bool is_hidden = false;
     snprintf(file, sizeof file, "%s/proc/self/mountinfo", root);
     const int fd = v ? es_above_stdio(open(file, O_RDONLY | O_CLOEXEC)) : -1;
@@ -246,15 +200,17 @@ struct tightest {
 
 /* Returns how much the group may still move to swap. Version 1 limits the sum of memory and swap. */
 static uint64_t swap_of(const char *directory, const struct version *v, uint64_t limit) {
-    char text[TEXT_ROOM];
+    char text[ES_KERNEL_TEXT_ROOM];
     uint64_t most = UINT64_MAX;
-    if (read_text(directory, v->swap_limit, text) && text[0] != 'm')
+    if (es_kernel_text(directory, v->swap_limit, text) && text[0] != 'm')
         most = minus(number_after(text, ""), v == &v1 ? limit : 0);
-    uint64_t available = most > 0 && read_text("/proc", "meminfo", text) ? number_after(text, "SwapFree:") << 10 : 0;
+    uint64_t available =
+        most > 0 && es_kernel_text("/proc", "meminfo", text) ? number_after(text, "SwapFree:") << 10 : 0;
     return available < most ? available : most;
 }
 
-static void find_tightest(void *context, const char *directory, const struct version *v) {
+static void find_tightest(void *context, const char *directory, enum es_cgroup_version version) {
+    const struct version *v = versions[version];
     struct tightest *t = context;
     struct group g;
     if (!load_group(directory, v, &g) || g.limit == 0)
@@ -266,37 +222,10 @@ static void find_tightest(void *context, const char *directory, const struct ver
 
 bool es_cgroup_room(uint64_t *limit, uint64_t *held) {
     struct tightest t = {0};
-    each_group("", find_tightest, &t);
+    es_cgroup_each("", "memory", find_tightest, &t);
     if (t.limit == 0)
         return false;
     *limit = t.limit;
     *held = t.held;
     return true;
-}
-
-/* ---- processors ---- */
-
-struct quota {
-    size_t root_len;
-    unsigned cores;
-};
-
-/* Version 1 has a tree for each controller, in which a process is usually at the same place. */
-static void find_quota(void *context, const char *directory, const struct version *v) {
-    struct quota *q = context;
-    char text[TEXT_ROOM], other[PATH_MAX], *rest;
-    snprintf(other, sizeof other, "%.*s/sys/fs/cgroup/cpu%s", (int)q->root_len, directory,
-             directory + q->root_len + strlen(v->mount));
-    if (v == &v1 ? !read_text(other, "cpu.cfs_quota_us", text) : !read_text(directory, "cpu.max", text))
-        return;
-    long long allowed = strtoll(text, &rest, 10); /* "max" or -1: no limit */
-    long long period = strtoll(v == &v1 && read_text(other, "cpu.cfs_period_us", text) ? text : rest, NULL, 10);
-    if (allowed > 0 && period > 0 && (allowed - 1) / period < q->cores)
-        q->cores = (unsigned)((allowed - 1) / period + 1);
-}
-
-unsigned es_cgroup_cores(const char *root, unsigned most) {
-    struct quota q = {strlen(root), most};
-    each_group(root, find_quota, &q);
-    return q.cores;
 }

@@ -19,8 +19,4 @@ bool es_cgroup_is_hidden(const char *root);
  * Returns false if there is no limit. */
 bool es_cgroup_room(uint64_t *limit, uint64_t *held);
 
-/* Returns how many cores the process's control groups let it keep busy, rounded up, and at most `most`. /proc and /sys
- * are below `root`. */
-unsigned es_cgroup_cores(const char *root, unsigned most);
-
 #endif

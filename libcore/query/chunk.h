@@ -23,6 +23,7 @@ struct es_sieve {
     uint64_t to_position, until_us;   /* frames that go beyond these are left to the scan */
     struct es_preparer preparer;
     struct es_literal literal; /* len 0: none */
+    bool is_export;            /* for es_read_budget() */
 };
 
 /* The readable part of a segment. */

@@ -1,14 +1,13 @@
 #include "libcore/query/read_ahead.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
-#include "libcore/os/child.h"
-#include "libcore/os/memory_budget.h"
-#include "libcore/os/pressure_files.h"
+#include "libcore/os/read_budget.h"
 #include "libcore/os/thread.h"
 
 #define REST_MIN (32u << 10) /* of a segment */
-#define DEFAULT_MAX 16u      /* threads; more only wait for the memory, and for the scan */
+#define CHUNKS_MIN 2u        /* one for the scan and one for a thread, however large they are */
 #define SLOTS_EACH 3u
 
 struct worker {
@@ -29,7 +28,8 @@ struct es_read_ahead {
     struct worker *workers;    /* owned; NULL: reading ahead has not begun */
     struct slot *slots;        /* owned; a ring, in the order of the segment */
     size_t slot_count;
-    bool is_lent; /* the scan has the oldest chunk */
+    size_t bytes_max; /* that the chunks in the ring should keep together */
+    bool is_lent;     /* the scan has the oldest chunk */
     pthread_mutex_t lock;
     pthread_cond_t has_room, has_chunk;
     /* Under the lock; only the scan's thread changes `source` and `oldest`. */
@@ -37,21 +37,38 @@ struct es_read_ahead {
     uint64_t oldest, claimed;      /* numbers of the chunks in the ring */
     size_t next;                   /* offset of the next chunk */
     bool is_stuck;                 /* there is none at `next`, until the scan has got past it */
+    size_t chunk_bytes;            /* what a chunk is expected to keep; 0: none was read yet */
     bool ends;
 };
 
 /* ---- working ---- */
 
+static size_t chunks_allowed(const struct es_read_ahead *a) {
+    const size_t fitting = a->chunk_bytes > 0 ? a->bytes_max / a->chunk_bytes : 0;
+    return MIN(a->slot_count, MAX(fitting, CHUNKS_MIN));
+}
+
+/* Takes the buffer of the first free slot that has one, so that there are only as many as were in use at one time. */
+static struct es_buffer take_buffer(struct es_read_ahead *a) {
+    struct es_buffer found = {0};
+    for (uint64_t n = a->claimed; !found.at && n < a->oldest + a->slot_count; n++) {
+        struct es_buffer *unused = &a->slots[n % a->slot_count].chunk.kept;
+        found = *unused;
+        *unused = (struct es_buffer){0};
+    }
+    return found;
+}
+
 /* Reads one more chunk, without the lock meanwhile. False: there is no room for one, or no chunk. */
 static bool read_next(struct es_read_ahead *a, struct es_chunk_reader *r) {
-    if (a->is_stuck || a->claimed - a->oldest == a->slot_count)
+    if (a->is_stuck || a->claimed - a->oldest >= chunks_allowed(a))
         return false;
     struct slot *s = &a->slots[a->claimed % a->slot_count];
     size_t to = es_chunk_bound(r, &a->source, &a->sieve, a->next);
     a->is_stuck = to == 0;
     if (a->is_stuck)
         return false;
-    struct es_chunk chunk = {.from = a->next, .to = to, .kept = s->chunk.kept}; /* slots share lines of the cache */
+    struct es_chunk chunk = {.from = a->next, .to = to, .kept = take_buffer(a)}; /* slots share lines of the cache */
     s->chunk.from = a->next;
     s->is_ready = false;
     a->claimed++;
@@ -61,6 +78,7 @@ static bool read_next(struct es_read_ahead *a, struct es_chunk_reader *r) {
     es_chunk_read(r, &a->source, &a->sieve, &chunk);
     pthread_mutex_lock(&a->lock);
     *s = (struct slot){chunk, true};
+    a->chunk_bytes = MAX(chunk.kept.len, a->chunk_bytes - a->chunk_bytes / 8); /* rises at once, and falls slowly */
     pthread_cond_signal(&a->has_chunk);
     return true;
 }
@@ -90,16 +108,11 @@ struct es_read_ahead *es_read_ahead_new(const struct es_sieve *sieve, unsigned t
     return a;
 }
 
-unsigned es_read_ahead_threads(unsigned wanted) {
-    if (wanted > 0 || es_memory_is_short() || es_address_space() != UINT64_MAX)
-        return wanted;
-    unsigned cores = (unsigned)es_cores();
-    return es_cgroup_cores("", cores < DEFAULT_MAX ? cores : DEFAULT_MAX);
-}
-
 /* Works with as many threads as can be had. */
 static void begin(struct es_read_ahead *a, struct esdb_text sample) {
-    a->threads = es_read_ahead_threads(a->threads);
+    const struct es_read_budget budget = es_read_budget(a->threads, a->sieve.is_export);
+    a->threads = budget.threads;
+    a->bytes_max = budget.ahead_bytes;
     if (a->threads == 0)
         return;
     a->slot_count = a->threads == 1 ? 1 : a->threads * (size_t)SLOTS_EACH;
@@ -144,12 +157,22 @@ static struct slot *oldest(const struct es_read_ahead *a) {
     return a->oldest < a->claimed ? &a->slots[a->oldest % a->slot_count] : NULL;
 }
 
+/* Returns whether there are more buffers than the ring may use, as happens when chunks become larger. */
+static bool has_excess_buffers(const struct es_read_ahead *a) {
+    uint64_t count = a->claimed - a->oldest;
+    for (uint64_t n = a->claimed; n < a->oldest + a->slot_count; n++)
+        count += a->slots[n % a->slot_count].chunk.kept.at != NULL;
+    return count > chunks_allowed(a) + 1; /* one is spared, since the allowance wavers */
+}
+
 /* Frees the slots of the chunks that begin before the offset. */
 static void drop_before(struct es_read_ahead *a, size_t offset) {
-    for (const struct slot *s; (s = oldest(a)) && (a->is_lent || s->chunk.from < offset); a->oldest++) {
+    for (struct slot *s; (s = oldest(a)) && (a->is_lent || s->chunk.from < offset); a->oldest++) {
         while (!s->is_ready)
             pthread_cond_wait(&a->has_chunk, &a->lock);
         a->is_lent = false;
+        if (has_excess_buffers(a))
+            es_buffer_release(&s->chunk.kept);
     }
 }
 

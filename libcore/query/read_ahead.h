@@ -9,10 +9,7 @@
 
 struct es_read_ahead;
 
-/* Returns `wanted`, or for 0 the default. That is 0 where memory is scarce, since the reader needs it more. */
-unsigned es_read_ahead_threads(unsigned wanted);
-
-/* Starts nothing yet. threads 0: as many as the process has cores. NULL: no memory. */
+/* Starts nothing yet. threads: as for es_read_budget(). NULL: no memory. */
 struct es_read_ahead *es_read_ahead_new(const struct es_sieve *sieve, unsigned threads);
 void es_read_ahead_free(struct es_read_ahead *a); /* NULL is allowed */
 

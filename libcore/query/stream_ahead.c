@@ -5,13 +5,14 @@
 #include <sys/param.h>
 
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/read_budget.h"
 #include "libcore/os/thread.h"
-#include "libcore/query/read_ahead.h"
 
 #define STREAMS_MAX 128u          /* each one needs memory for its excerpts */
 #define EXCERPT_SIZE (512u << 10) /* bytes, which stay in the processor's cache; */
 #define ALL_SIZE (4u << 20)       /* less if one excerpt of each stream would exceed this */
 #define JOBS_EACH 3u              /* per thread */
+#define GROWTH 3u                 /* with its prepared line, an event takes about so many times its size */
 #define SAMPLE_SIZE (64u << 10)
 
 struct job {
@@ -33,6 +34,7 @@ struct es_stream_ahead {
     unsigned threads, started; /* both include the merge's own, workers[0] */
     struct worker *workers;    /* owned */
     size_t streams;
+    size_t bytes_max;        /* that all excerpts should keep together */
     size_t after;            /* bytes; 0: it has tried to begin */
     uint64_t bytes, events;  /* that the merge has read itself */
     struct es_buffer sample; /* of their data */
@@ -117,8 +119,10 @@ struct es_stream_ahead *es_stream_ahead_new(const struct es_sieve *sieve, unsign
 
 /* Works with as many threads as can be had. A limited address space is left to the merge, which maps segments. */
 static void begin(struct es_stream_ahead *a) {
+    const struct es_read_budget budget = es_read_budget(a->threads, a->sieve.is_export);
     a->after = 0;
-    a->threads = es_address_space() == UINT64_MAX ? es_read_ahead_threads(a->threads) : 0;
+    a->bytes_max = budget.ahead_bytes;
+    a->threads = es_address_space() == UINT64_MAX ? budget.threads : 0;
     if (a->threads == 0 || !(a->workers = calloc(a->threads, sizeof *a->workers)))
         return;
     es_filter_literal(&a->sieve.filter, (struct esdb_text){a->sample.chars, a->sample.len}, &a->sieve.literal);
@@ -167,7 +171,9 @@ void es_stream_ahead_free(struct es_stream_ahead *a) {
 
 struct es_excerpt_queue *es_excerpt_queue_new(struct es_stream_ahead *a) {
     assert(a->started > 0);
-    size_t room = a->started == 1 ? 1 : MAX(2, a->started * JOBS_EACH / MIN(a->streams, JOBS_EACH * a->started));
+    const uint64_t job_bytes = GROWTH * MAX(EXCERPT_SIZE, a->bytes / a->events);
+    const size_t jobs = (size_t)MIN((uint64_t)a->started * JOBS_EACH, a->bytes_max / job_bytes);
+    const size_t room = a->started == 1 ? 1 : MAX(2, jobs / a->streams);
     struct es_excerpt_queue *q = calloc(1, sizeof *q + room * sizeof *q->ring);
     if (q)
         *q = (struct es_excerpt_queue){.shared = a, .left = UINT64_MAX, .room = room};

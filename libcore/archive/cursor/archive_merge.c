@@ -194,6 +194,7 @@ void es_archive_merge_close(struct es_archive_merge *m) {
     if (!m)
         return;
     m->sieve.is_cancelled = true;
+    es_spool_cancel(&m->spool);
     es_archive_workers_release(&m->workers);
     while (es_heap_top(&m->runs))
         remove_first_run(m);
@@ -257,6 +258,10 @@ static void discard_ahead(struct es_archive_merge *m, struct es_archived_stream 
 
 /* ---- opening an archive ---- */
 
+static bool is_lack_of_resources(int rc) {
+    return rc == -ENOBUFS || rc == -ENOMEM || rc == -EAGAIN || rc == -EMFILE || rc == -ENFILE;
+}
+
 /* Sets *out to the verified sifting of an archive, or to NULL if it is another store's, or has disappeared without loss. `begun`
  * (may be NULL) is taken over. An erasure can give an archive a new key, and then delete the old one. */
 static int sift(struct es_archive_merge *m, struct es_archived_stream *s, struct es_stream_archive *a,
@@ -272,7 +277,12 @@ static int sift(struct es_archive_merge *m, struct es_archived_stream *s, struct
             return es_fail(err, -ENOMEM, "archives");
         if (trail_before > 0) /* another thread may be working on `begun` */
             x->trail_before = trail_before;
+        const bool was_in_advance = x->kept.is_in_advance;
         es_archive_workers_wait(&m->workers, x);
+        if (was_in_advance && is_lack_of_resources(x->rc)) { /* the reader has a helper, and may use the file */
+            es_sifting_free(x);
+            continue;
+        }
         if (x->rc == ESDB_ENOTFOUND && tries < TRIES) {
             es_sifting_free(x);
             rc = es_archived_stream_find_again(s, a, err);

@@ -8,10 +8,10 @@
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/read_budget.h"
 
 #define PAGE_BYTES (16u << 10)  /* each sequence that is being consumed has one page in memory, even beyond the limit */
-#define MEMORY_MAX (192u << 20) /* enough for the archives of a dozen busy streams */
-#define MEMORY_SHARE 8u         /* of what the process may use, if that is limited */
+#define WAKING_BYTES (1u << 20) /* less room is not worth waking a thread */
 
 struct page {
     unsigned char *bytes; /* owned; NULL: in the file, or given back */
@@ -25,9 +25,10 @@ static int fail_file(int code, struct esdb_error *err) {
 }
 
 void es_spool_init(struct es_spool *s) {
-    const uint64_t allowed = MIN(es_memory_limit(), es_address_space());
-    *s = (struct es_spool){
-        .lock = PTHREAD_MUTEX_INITIALIZER, .memory_max = (size_t)MIN(allowed / MEMORY_SHARE, MEMORY_MAX), .fd = -1};
+    *s = (struct es_spool){.lock = PTHREAD_MUTEX_INITIALIZER,
+                           .may_continue = PTHREAD_COND_INITIALIZER,
+                           .memory_max = es_read_budget(1, false).archive_bytes,
+                           .fd = -1};
 }
 
 /* Removes the last element of an array. False: there is none. */
@@ -55,6 +56,22 @@ bool es_spool_is_full(struct es_spool *s) {
     return is_full;
 }
 
+void es_spool_need(struct es_spool *s, struct es_spooled *q) {
+    pthread_mutex_lock(&s->lock);
+    s->in_advance -= q->in_advance;
+    q->in_advance = 0;
+    q->is_in_advance = false;
+    pthread_cond_broadcast(&s->may_continue);
+    pthread_mutex_unlock(&s->lock);
+}
+
+void es_spool_cancel(struct es_spool *s) {
+    pthread_mutex_lock(&s->lock);
+    s->is_cancelled = true;
+    pthread_cond_broadcast(&s->may_continue);
+    pthread_mutex_unlock(&s->lock);
+}
+
 /* ---- pages ---- */
 
 static int give_memory(struct es_spool *s, struct page *p, struct esdb_error *err) {
@@ -66,15 +83,21 @@ static int give_memory(struct es_spool *s, struct page *p, struct esdb_error *er
     return p->bytes ? 0 : es_fail(err, -ENOMEM, "archives");
 }
 
-static void free_memory(struct es_spool *s, struct page *p) {
+static void free_memory_locked(struct es_spool *s, struct page *p) {
     if (!p->bytes)
         return;
-    pthread_mutex_lock(&s->lock);
     if (p->size < PAGE_BYTES || es_buffer_add(&s->free_pages, &p->bytes, sizeof p->bytes) < 0)
         free(p->bytes);
     s->memory -= p->size;
-    pthread_mutex_unlock(&s->lock);
+    if (s->memory + WAKING_BYTES <= s->memory_max)
+        pthread_cond_broadcast(&s->may_continue);
     p->bytes = NULL;
+}
+
+static void free_memory(struct es_spool *s, struct page *p) {
+    pthread_mutex_lock(&s->lock);
+    free_memory_locked(s, p);
+    pthread_mutex_unlock(&s->lock);
 }
 
 static void free_offset(struct es_spool *s, struct page *p) {
@@ -126,6 +149,23 @@ static int add_page(struct es_spool *s, struct es_spooled *q, struct esdb_error 
     return give_memory(s, page_at(q, q->end), err);
 }
 
+/* Decides where a page stays that has just been completed. */
+static int place_page(struct es_spool *s, struct es_spooled *q, struct page *p, struct esdb_error *err) {
+    pthread_mutex_lock(&s->lock);
+    if (q->is_in_advance) {
+        q->in_advance += p->size;
+        s->in_advance += p->size;
+    }
+    while (q->is_in_advance && q->may_wait && s->memory > s->memory_max && !s->is_cancelled)
+        pthread_cond_wait(&s->may_continue, &s->lock);
+    const bool is_needed = !q->is_in_advance;
+    const bool fits = s->memory - (is_needed ? s->in_advance : 0) <= s->memory_max;
+    pthread_mutex_unlock(&s->lock);
+    if (fits)
+        return 0;
+    return is_needed ? move_to_file(s, p, err) : es_fail(err, -ENOBUFS, "archives");
+}
+
 int es_spool_add(struct es_spool *s, struct es_spooled *q, struct esdb_text bytes, struct esdb_error *err) {
     while (bytes.len > 0) {
         const size_t used = (size_t)(q->end % PAGE_BYTES), len = MIN(bytes.len, PAGE_BYTES - used);
@@ -136,7 +176,7 @@ int es_spool_add(struct es_spool *s, struct es_spooled *q, struct esdb_text byte
         memmove(p->bytes + used, bytes.at, len); /* GCC would expand a bounded memcpy() into a slow instruction */
         q->end += len;
         bytes = (struct esdb_text){bytes.at + len, bytes.len - len};
-        if (used + len == PAGE_BYTES && es_spool_is_full(s) && (rc = move_to_file(s, p, err)) < 0)
+        if (used + len == PAGE_BYTES && (rc = place_page(s, q, p, err)) < 0)
             return rc;
     }
     return 0;
@@ -153,7 +193,7 @@ int es_spool_finish(struct es_spool *s, struct es_spooled *q, struct esdb_error 
     memcpy(fitted.bytes, last->bytes, fitted.size);
     free_memory(s, last);
     *last = fitted;
-    return es_spool_is_full(s) ? move_to_file(s, last, err) : 0;
+    return place_page(s, q, last, err);
 }
 
 static void free_consumed(struct es_spool *s, struct es_spooled *q, bool from_end) {
@@ -192,10 +232,13 @@ int es_spool_take(struct es_spool *s, struct es_spooled *q, size_t len, bool fro
 }
 
 void es_spool_drop(struct es_spool *s, struct es_spooled *q) {
-    for (ES_EACH(page, p, q->pages)) {
-        free_memory(s, p);
+    pthread_mutex_lock(&s->lock);
+    s->in_advance -= q->in_advance;
+    for (ES_EACH(page, p, q->pages)) /* at once, or a needed sequence would count these pages meanwhile */
+        free_memory_locked(s, p);
+    pthread_mutex_unlock(&s->lock);
+    for (ES_EACH(page, p, q->pages))
         free_offset(s, p);
-    }
     es_buffer_release(&q->pages);
     *q = (struct es_spooled){0};
 }

@@ -17,6 +17,7 @@ static void sift(struct es_archive_workers *w, struct es_sifter *t, struct es_si
     if (*link)
         *link = s->next;
     s->state = ES_SIFTING_BEGUN;
+    s->kept.may_wait = t != &w->worker[0].sifter; /* only the reader makes room */
     pthread_mutex_unlock(&w->lock);
     es_sift(t, s);
     pthread_mutex_lock(&w->lock);
@@ -70,6 +71,7 @@ static void start_another(struct es_archive_workers *w) {
 
 void es_archive_workers_queue(struct es_archive_workers *w, struct es_sifting *s) {
     assert(w->threads <= ES_ARCHIVE_THREADS_MAX && !s->next);
+    s->kept.is_in_advance = true;
     if (w->started < w->threads)
         start_another(w);
     pthread_mutex_lock(&w->lock);
@@ -79,9 +81,10 @@ void es_archive_workers_queue(struct es_archive_workers *w, struct es_sifting *s
 }
 
 void es_archive_workers_wait(struct es_archive_workers *w, struct es_sifting *s) {
+    es_spool_need(s->sieve->spool, &s->kept);
     pthread_mutex_lock(&w->lock);
     while (s->state != ES_SIFTING_DONE)
-        if (s->state == ES_SIFTING_QUEUED || w->queue)
+        if (s->state == ES_SIFTING_QUEUED || (w->queue && !es_spool_is_full(s->sieve->spool)))
             sift(w, &w->worker[0].sifter, s->state == ES_SIFTING_QUEUED ? s : w->queue);
         else
             pthread_cond_wait(&w->has_result, &w->lock);

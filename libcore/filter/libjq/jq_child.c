@@ -20,6 +20,7 @@
 #include "libcore/filter/syntax/jq_arguments.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
+#include "libcore/os/read_budget.h"
 
 #define HELPER "esdb-jq"
 #define HELPERS_MAX 2u
@@ -458,7 +459,7 @@ static void set_options(struct es_jq *jq, const struct es_jq_options *o) {
         to->wait_ms = 10000;
     if (to->memory_max == 0)
         to->memory_max = (size_t)1 << 30;
-    jq->helpers_max = to->helpers ? to->helpers : (unsigned)es_cores();
+    jq->helpers_max = to->helpers ? to->helpers : HELPERS_MAX;
     if (jq->helpers_max > HELPERS_MAX)
         jq->helpers_max = HELPERS_MAX;
 }
@@ -555,7 +556,8 @@ static unsigned choose_helper(struct es_jq *jq) {
             best = i;
     if (load[best] == 0 || jq->helpers == jq->helpers_max)
         return best;
-    if (start_helper(jq, NULL) == 0)
+    const bool may_start = jq->options.helpers > 0 || es_read_budget(1, false).has_spare_core;
+    if (may_start && start_helper(jq, NULL) == 0)
         return jq->helpers - 1;
     jq->helpers_max = jq->helpers; /* no resources for another process: continue with one */
     return best;

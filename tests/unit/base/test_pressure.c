@@ -8,6 +8,7 @@
 #include "libcore/files/handle.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/pressure_files.h"
+#include "libcore/os/read_budget.h"
 
 #define NORMAL ESDB_MEMORY_NORMAL
 #define ELEVATED ESDB_MEMORY_ELEVATED
@@ -123,7 +124,7 @@ static void test_without_groups_the_machine_counts(void **unused) {
     assert_int_equal(expect("system", 600 << 10, 1000 << 10).stall_full, 4000);
 }
 
-static void test_cores_are_those_of_the_tightest_group(void **unused) {
+static void test_cores_and_tasks_are_those_of_the_tightest_group(void **unused) {
     (void)unused;
     assert_int_equal(es_cgroup_cores(root, 8), 8);
     put("proc/self/cgroup", "0::/a/b\n");
@@ -132,6 +133,13 @@ static void test_cores_are_those_of_the_tightest_group(void **unused) {
     put("sys/fs/cgroup/a/cpu.max", "250000 100000\n");
     assert_int_equal(es_cgroup_cores(root, 8), 3);
     assert_int_equal(es_cgroup_cores(root, 2), 2);
+    put("sys/fs/cgroup/a/b/pids.max", "max\n");
+    assert_int_equal(es_cgroup_tasks(root, 99), 99);
+    put("sys/fs/cgroup/a/pids.max", "32\n");
+    put("sys/fs/cgroup/a/pids.current", "12\n");
+    assert_int_equal(es_cgroup_tasks(root, 99), 20);
+    put("sys/fs/cgroup/a/pids.current", "33\n");
+    assert_int_equal(es_cgroup_tasks(root, 99), 0);
     put("proc/self/cgroup", "4:memory:/c\n3:cpu,cpuacct:/c\n");
     put("sys/fs/cgroup/cpu/c/cpu.cfs_quota_us", "-1\n");
     put("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
@@ -211,7 +219,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_version_2_takes_the_fullest_group_without_inactive_files, make_root,
                                         remove_root),
         cmocka_unit_test_setup_teardown(test_version_1_in_a_container_and_without_a_limit, make_root, remove_root),
-        cmocka_unit_test_setup_teardown(test_cores_are_those_of_the_tightest_group, make_root, remove_root),
+        cmocka_unit_test_setup_teardown(test_cores_and_tasks_are_those_of_the_tightest_group, make_root, remove_root),
         cmocka_unit_test_setup_teardown(test_without_groups_the_machine_counts, make_root, remove_root),
         cmocka_unit_test(test_shrinking_at_any_moment_frees_caches_and_changes_nothing),
     };
