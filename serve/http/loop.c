@@ -197,7 +197,7 @@ int sv_run(const struct http_options *options, const struct http_guard *guard) {
     fit_descriptors();
     keep_memory_of_answers();
     sv_options.notify("STATUS=starting"); /* takes its socket out of the environment before there are threads */
-    if ((status = open_loop()) == 0 && (status = sv_load_stores()) == 0 && (status = sv_start_workers()) == 0 &&
+    if ((status = open_loop()) == 0 && (status = sv_start_workers()) == 0 && (status = sv_load_stores()) == 0 &&
         (status = sv_open_log()) == 0 && (status = sv_listen()) == 0) {
         sv_options.notify("READY=1\nSTATUS=serving");
         run();

@@ -311,7 +311,8 @@ void sv_guard_appends(struct http_exchange *x);
 
 /* ---- workers.c ---- */
 
-struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once); /* NULL after a message */
+/* Starts fewer threads if the system refuses some. NULL, after a message: not even `least` could be started. */
+struct http_pool *sv_start_pool(unsigned least, unsigned threads, unsigned jobs_at_once);
 void sv_stop_pool(struct http_pool *p);
 int sv_start_workers(void);
 void sv_stop_workers(void);

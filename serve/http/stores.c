@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+#include "libcore/os/read_budget.h"
 #include "serve/http/server.h"
 
 #define APPENDS_AT_ONCE 1024
@@ -86,7 +87,10 @@ int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {
 }
 
 static struct http_pool *start_writers(bool for_replicated) {
-    return for_replicated ? sv_start_pool(REPLICATED_WRITERS, 1) : sv_start_pool(1, APPENDS_AT_ONCE);
+    if (!for_replicated)
+        return sv_start_pool(1, 1, APPENDS_AT_ONCE);
+    const unsigned half = es_free_tasks(2 * REPLICATED_WRITERS) / 2;
+    return sv_start_pool(1, half > 0 ? half : 1, 1);
 }
 
 /* Either kind can append to any store, so the first one will do if the second cannot be started. */

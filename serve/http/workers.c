@@ -352,7 +352,7 @@ void sv_submit(struct http_exchange *x) {
         pthread_cond_signal(&w->work);
 }
 
-struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
+struct http_pool *sv_start_pool(unsigned least, unsigned threads, unsigned jobs_at_once) {
     struct http_pool *p = sv_alloc(sizeof *p + threads * sizeof *p->workers);
     int rc = 0;
 
@@ -369,8 +369,12 @@ struct http_pool *sv_start_pool(unsigned threads, unsigned jobs_at_once) {
     }
     if (rc == 0)
         return p;
-    sv_options.message("cannot start a thread: %s", strerror(rc));
+    const unsigned half = p->count / 2; /* the other tasks are left for tools and helpers */
     sv_stop_pool(p);
+    if (threads > least)
+        return sv_start_pool(least, half > least ? half : least, jobs_at_once);
+    sv_options.message("cannot start a thread: %s; check the limits on tasks (TasksMax, ulimit -u) and on memory",
+                       strerror(rc));
     return NULL;
 }
 
@@ -390,7 +394,9 @@ void sv_stop_pool(struct http_pool *p) {
 }
 
 int sv_start_workers(void) {
-    return (readers = sv_start_pool(READERS, 1)) && (holders = sv_start_pool(HOLDERS, 1)) ? 0 : ES_EXIT_SYSTEM;
+    return (readers = sv_start_pool(READERS, READERS, 1)) && (holders = sv_start_pool(HOLDERS, HOLDERS, 1))
+               ? 0
+               : ES_EXIT_SYSTEM;
 }
 
 void sv_stop_workers(void) {

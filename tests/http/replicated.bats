@@ -42,6 +42,24 @@ teardown() {
     expect 200 GET /streams/s
 }
 
+start_server_without_20th_thread() {
+    mkfifo address
+    strace -D -qq -o calls -e trace=clone,clone3 -e inject=clone,clone3:error=EAGAIN:when=20 \
+        esdb-httpd -S a --listen 127.0.0.1:0 >address 2>server.err 3>&- &
+    SERVER=$!
+    read -r -t 60 URL <address
+}
+
+@test "a server goes on with fewer writers if the system refuses a thread" {
+    skip_if_variant
+    needs_built esdb-httpd
+    strace -o /dev/null true || skip 'needs strace'
+    cluster_start a
+    start_server_without_20th_thread
+    grep -q INJECTED calls
+    expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}'
+}
+
 @test "--park stop lasts when a server on another node takes over, and ends by a retry through a third node" {
     cluster_start a b c
     esdb-tail -S a --name m s --once --park stop --exec -- true
@@ -98,6 +116,14 @@ is_unavailable() {
     diff of-b of-c
     grep -F "${appended%\"}." of-c
     expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}' -H "If-Match: $appended"
+}
+
+start_server_without_20th_thread() {
+    mkfifo address
+    strace -D -qq -o calls -e trace=clone,clone3 -e inject=clone,clone3:error=EAGAIN:when=20 \
+        esdb-httpd -S a --listen 127.0.0.1:0 >address 2>server.err 3>&- &
+    SERVER=$!
+    read -r -t 60 URL <address
 }
 
 @test "a server goes on appending when its store becomes replicated" {
