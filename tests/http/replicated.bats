@@ -118,14 +118,6 @@ is_unavailable() {
     expect 200 POST '/streams/s?timeout=30s' -d '{"event_type":"A"}' -H "If-Match: $appended"
 }
 
-start_server_without_20th_thread() {
-    mkfifo address
-    strace -D -qq -o calls -e trace=clone,clone3 -e inject=clone,clone3:error=EAGAIN:when=20 \
-        esdb-httpd -S a --listen 127.0.0.1:0 >address 2>server.err 3>&- &
-    SERVER=$!
-    read -r -t 60 URL <address
-}
-
 @test "a server goes on appending when its store becomes replicated" {
     new_store a
     cluster_id=$(esdb-stat --json | jq -r .store_id)
