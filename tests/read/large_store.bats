@@ -1,0 +1,73 @@
+#!/usr/bin/env bats
+# A reader's memory does not grow with the number of compressed segments. There are 130, more than a handle keeps descriptors
+# for. They have 1 MiB each, or 128 MiB with FULL_SIZE=1, which "make soak" sets.
+load ../lib/load
+load ../lib/http
+
+setup_file() {
+    local segment_mib=1
+    export LARGE=$BATS_FILE_TMPDIR/large LIMIT_MIB=96
+    [ -z "${FULL_SIZE:-}" ] || segment_mib=128 LIMIT_MIB=1024
+    "$BATS_TEST_DIRNAME/make-large-store" "$LARGE" 130 "$segment_mib"
+}
+
+# Sanitizers do not start under the limit. Each thread's stack counts towards it, so the command gets one core.
+limited() (
+    is_variant || ulimit -d $((LIMIT_MIB * 1024))
+    taskset -c "$(awk -F '[\t,-]' '/^Cpus_allowed_list/ { print $2 }' /proc/self/status)" "$@"
+)
+
+same_under_limit() {
+    echo "$*"
+    ESDB_STORE=$LARGE "$@" >expected
+    [ -s expected ]
+    ESDB_STORE=$LARGE limited "$@" >actual
+    cmp expected actual
+}
+
+same_everywhere() {
+    same_under_limit "$@"
+    ESDB_STORE=$URL "$@" >actual
+    cmp expected actual
+}
+
+@test "many compressed segments give the same answers locally, by address and with limited memory" {
+    start_server -S "$LARGE"
+    same_everywhere esdb-stream list
+    assert_equal "$(wc -l <expected)" 132
+    same_everywhere esdb-stream info thin job-70
+    same_everywhere esdb-read thin
+    assert_equal "$(jq .data.n expected)" "$(seq 130)"
+    local id time
+    id=$(jq -r 'select(.data.n == 100).event_id' expected)
+    time=$(jq -r 'select(.data.n == 100).epoch_us / 1e6 | floor | todate' expected)
+    same_everywhere esdb-read thin -r
+    same_everywhere esdb-read 'job-*'
+    assert_equal "$(wc -l <expected)" 130
+    same_everywhere esdb-read --all --count
+    same_everywhere esdb-read --all -t Counted --since "$time"
+    same_everywhere esdb-read --all -E --grep '"n":1[0-9]'
+    same_everywhere esdb-fold --sum .data.n thin
+    same_everywhere esdb-fold --per-stream --no-snapshot --reduce '.n += 1' thin 'job-*'
+    same_everywhere esdb-tail thin --from start --once
+    same_everywhere esdb-trace chain "$id"
+    same_everywhere bash -o pipefail -c 'esdb-stat --json | jq .end_position'
+}
+
+@test "a subscription passes many compressed segments by address and with limited memory" {
+    start_server -S "$LARGE"
+    esdb-sub -S "$LARGE" create limited thin --from start
+    esdb-sub -S "$LARGE" create served thin --from start
+    same_everywhere esdb-sub lag served
+    limited esdb-tail -S "$LARGE" --name limited --once --jq .data.n >actual
+    seq 130 | cmp - actual
+    esdb-tail -S "$URL" --name served --once --jq .data.n >actual
+    seq 130 | cmp - actual
+}
+
+@test "many compressed segments are verified, backed up and compared with limited memory" {
+    limited esdb-verify -S "$LARGE"
+    limited esdb-scavenge -S "$LARGE" --dry-run
+    limited esdb-backup -S "$LARGE" copy
+    limited esdb-diff "$LARGE" copy
+}
