@@ -529,6 +529,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
             *verdict = confirm_kept(c, kept, out);
         else if ((rc = es_filter_apply(&c->filter, out, verdict, err)) < 0)
             return rc;
+        if (c->filter.heir && (rc = es_look_back_result(&c->filter, err)) < 0)
+            return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
     }

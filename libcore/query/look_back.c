@@ -2,6 +2,7 @@
 #include "libcore/query/look_back.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,7 @@ struct look_back {
     _Atomic bool has_new_doubt;
     uint64_t stray_number; /* the position of such a line among dated ones, plus 1; 0: none is known */
     bool has_warned;
+    struct esdb_error failure;
 };
 
 /* Returns NULL if there is no memory. A new run is empty, and lies at the beginning of its stream. */
@@ -64,15 +66,28 @@ static struct run *find_run(struct look_back *b, struct esdb_text stream) {
     return &b->runs[slot];
 }
 
+/* Notes a failure, unless it only says that events are damaged or gone. */
+static bool succeeds(struct look_back *b, int rc, const struct esdb_error *why) {
+    if (rc != ESDB_ECORRUPT && rc != ESDB_EINCOMPLETE && rc != ESDB_ENOTFOUND)
+        es_pass_on(&b->failure, rc, why);
+    return rc == 0;
+}
+
+static bool next_line(struct look_back *b, esdb_cursor *c, struct esdb_event *out) {
+    struct esdb_error why = {0};
+    return c && succeeds(b, esdb_cursor_next(c, out, &why), &why);
+}
+
 /* Returns a cursor over the versions low .. high-1, or NULL. */
-static esdb_cursor *open_versions(const struct look_back *b, const struct esdb_text *stream, uint64_t low,
-                                  uint64_t high, unsigned flags) {
+static esdb_cursor *open_versions(struct look_back *b, const struct esdb_text *stream, uint64_t low, uint64_t high,
+                                  unsigned flags) {
     struct esdb_query q = es_stream_query(stream, flags);
+    struct esdb_error why = {0};
     esdb_cursor *c = NULL;
     q.from_version = low;
     q.to_version = high - 1;
     q.as_of = b->as_of;
-    return b->db && low < high && es_cursor_open(b->db, &q, NULL, &c, NULL) == 0 ? c : NULL;
+    return b->db && low < high && succeeds(b, es_cursor_open(b->db, &q, NULL, &c, &why), &why) ? c : NULL;
 }
 
 /* ---- numbers that may be no times ---- */
@@ -101,7 +116,7 @@ struct vote {
 static void count_votes(struct look_back *b, esdb_cursor *c, struct vote *v) {
     struct esdb_event e;
     uint64_t ignored;
-    for (unsigned voters = 0; c && voters < VOTERS && esdb_cursor_next(c, &e, NULL) == 0;) {
+    for (unsigned voters = 0; voters < VOTERS && next_line(b, c, &e);) {
         enum es_logged found = es_filter_read_time(b->filter, e, &b->parsed, &ignored);
         if (found != ES_LOGGED_FOUND && found != ES_LOGGED_NUMBER)
             continue;
@@ -169,7 +184,7 @@ static void extend(struct look_back *b, struct run *r, uint64_t floor) {
     esdb_cursor *c = open_versions(b, &r->stream, floor, r->low, ESDB_REVERSE);
     enum es_logged found = ES_LOGGED_NONE;
     struct esdb_event e;
-    while (c && r->low > floor && esdb_cursor_next(c, &e, NULL) == 0 && e.version == r->low - 1 &&
+    while (r->low > floor && next_line(b, c, &e) && e.version == r->low - 1 &&
            (found = es_filter_read_time(b->filter, e, &b->parsed, &r->logged_us)) == ES_LOGGED_NONE)
         r->low--;
     if (found == ES_LOGGED_NUMBER)
@@ -204,9 +219,13 @@ static void move_run(struct look_back *b, struct run *known, uint64_t version) {
 /* The neighbours of a copy in a link are not those of its source. */
 static uint64_t inherit(struct es_heir *heir, const struct esdb_event *e) {
     struct look_back *b = (struct look_back *)heir;
-    struct run *r = fmt_is_link_stream(e->stream_id) ? NULL : find_run(b, e->stream_id);
-    if (!r)
+    if (fmt_is_link_stream(e->stream_id))
         return 0;
+    struct run *r = find_run(b, e->stream_id);
+    if (!r) {
+        es_fail(&b->failure, -ENOMEM, "--log-time");
+        return 0;
+    }
     if (e->version < r->low || e->version > r->high || (!r->is_whole && e->version - r->low < ES_INHERITANCE_MAX))
         move_run(b, r, e->version);
     if (r->high == e->version)
@@ -235,6 +254,11 @@ int es_look_back_attach(struct es_filter *f, esdb *db, uint64_t as_of, struct es
         .heir = {inherit, doubt, warn_of_stray_number, close_look_back}, .filter = f, .db = db, .as_of = as_of};
     f->heir = &b->heir;
     return 0;
+}
+
+int es_look_back_result(const struct es_filter *f, struct esdb_error *err) {
+    const struct look_back *b = (const struct look_back *)f->heir;
+    return b ? es_pass_on(err, b->failure.code, &b->failure) : 0;
 }
 
 /* ---- trails ---- */

@@ -12,6 +12,9 @@
  * knows only what es_look_back_tell() says. The filter must not move, and releases the memory. -ENOMEM. */
 int es_look_back_attach(struct es_filter *f, esdb *db, uint64_t as_of, struct esdb_error *err);
 
+/* Returns the error, other than damage, that has kept earlier lines from being read. The filter's verdicts are void from then on. */
+int es_look_back_result(const struct es_filter *f, struct esdb_error *err);
+
 /* ---- for a reader of archives, which sees the events of each one in turn ---- */
 
 /* The lines without a time after the latest one that has one: the versions low .. high-1. */
