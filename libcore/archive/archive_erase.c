@@ -66,14 +66,15 @@ bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, cons
     return false;
 }
 
-/* An archive that cannot be read is not known to be of this history. Whoever reads its events meets that failure. */
-static bool is_of_this_history(esdb_archive *a, const char *key) {
+/* Returns 1 if so. An archive that is unreadable is not known to be of this history. Whoever reads its events meets that failure. */
+static int is_of_this_history(esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_manifest m;
+    struct esdb_error why = {0};
     enum es_archive_owner owner;
-    const bool is_own =
-        es_archive_load_own(a, key, NULL, NULL, &m, &owner, NULL) == 0 && owner == ES_ARCHIVE_OWN && m.has_incarnation;
+    const int rc = es_archive_load_own(a, key, NULL, NULL, &m, &owner, &why);
+    const bool is_own = rc == 0 && owner == ES_ARCHIVE_OWN && m.has_incarnation;
     es_archive_manifest_release(&m);
-    return is_own;
+    return es_is_shortage(rc) ? es_pass_on(err, rc, &why) : is_own;
 }
 
 /* An erasure that has found only a link's copy does not know the time of the original. The time serves to tell histories
@@ -84,8 +85,11 @@ int es_archive_erasures(esdb_archive *a, const struct es_archive_entry *entry, s
     const int rc = es_erased_events(a->db, ES_ARCHIVE_STREAM(entry), out, err);
     for (ES_EACH(es_erased_event, r, *out))
         lacks_time |= r->epoch_us == 0 && r->version >= entry->from && r->version <= entry->to;
-    if (rc < 0 || !lacks_time || !is_of_this_history(a, entry->key))
+    if (rc < 0 || !lacks_time)
         return rc;
+    const int own = is_of_this_history(a, entry->key, err);
+    if (own <= 0)
+        return own;
     for (ES_EACH(es_erased_event, r, *out))
         if (r->epoch_us == 0)
             r->epoch_us = ANY_TIME;

@@ -41,14 +41,20 @@ static int complete(esdb *from, struct esdb_text stream, struct es_erased_event 
     return rc == ESDB_ENOTFOUND ? 0 : rc;
 }
 
-/* Returns whether `to` has what a salvage puts in the place of that event. Its time is lost, but copies of it may not be. */
-static bool stands_in(const struct taking *t, struct esdb_text stream, uint64_t version) {
+/* Sets *out if `to` has what a salvage puts in the place of that event. Its time is lost, but copies of it may not be. */
+static int stands_in(const struct taking *t, struct esdb_text stream, uint64_t version, bool *out) {
     struct es_event_trace erased, emptied;
     struct es_stream_tombstones tombstones;
-    return es_stream_trace(t->to, stream, version, &emptied, NULL) == 0 && emptied.checksum == 0 &&
-           es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, NULL) == 0 &&
-           version >= tombstones.truncated_before && es_stream_trace(t->from, stream, version, &erased, NULL) == 0 &&
-           erased.position == emptied.position;
+    struct esdb_error why = {0};
+    int rc = es_stream_trace(t->to, stream, version, &emptied, &why);
+    if (rc == 0 && emptied.checksum != 0)
+        return 0;
+    if (rc == 0)
+        rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, &why);
+    if (rc == 0)
+        rc = es_stream_trace(t->from, stream, version, &erased, &why);
+    *out = rc == 0 && version >= tombstones.truncated_before && erased.position == emptied.position;
+    return rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT ? 0 : es_pass_on(t->err, rc, &why);
 }
 
 /* Sets *out if `to` has truncated that version, unless its record shows that a different event had it. An archive may still hold
@@ -88,7 +94,7 @@ static int is_there(struct taking *t, struct esdb_text stream, const struct es_e
     if (*out && x->epoch_us == 0)
         rc = compare_with_removal(t, stream, x->version, out);
     if (rc == 0 && !*out)
-        *out = stands_in(t, stream, x->version);
+        rc = stands_in(t, stream, x->version, out);
     return rc == ESDB_ENOTFOUND ? is_truncated(t, stream, x, out) : rc;
 }
 

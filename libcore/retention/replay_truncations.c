@@ -187,9 +187,13 @@ static int estimate_length(struct stream *s, uint64_t truncated_later) {
     s->length.at_least = MAX(s->length.at_least, s->then.first_version);
     narrow(&s->length, truncated_later, false); /* the new log would have that version */
     /* The same goes for an event that the source still has. A placeholder does not count, since it follows its event. */
-    if (es_event_identity(s->x->from, s->name, truncated_later - 1, &newest, NULL) == 0)
+    struct esdb_error why = {0};
+    int rc = es_event_identity(s->x->from, s->name, truncated_later - 1, &newest, &why);
+    if (rc == 0)
         narrow(&s->length, truncated_later - 1, false);
-    int rc = es_each_event(s->x->from, &q, narrow_by_record, s, s->err);
+    else if (rc != ESDB_ENOTFOUND && rc != ESDB_ECORRUPT)
+        return es_pass_on(s->err, rc, &why);
+    rc = es_each_event(s->x->from, &q, narrow_by_record, s, s->err);
     s->length.at_most = s->x->has_holes ? MAX(s->length.at_most, s->length.at_least) : s->length.at_least;
     if (rc == 0 && s->length.at_least < s->length.at_most &&
         es_buffer_add(&s->x->estimates, &s->length, sizeof s->length) < 0)
@@ -230,8 +234,12 @@ static int add_part(struct stream *s, struct es_removal r) {
     if (r.first_version >= before || r.first_version > r.last_version)
         return 0;
     r.last_version = MIN(r.last_version, before - 1);
-    if (es_stream_trace(s->x->to, s->name, before, &next, NULL) < 0)
+    struct esdb_error why = {0};
+    const int rc = es_stream_trace(s->x->to, s->name, before, &next, &why);
+    if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         next = (struct es_event_trace){.position = s->x->end, .epoch_us = s->x->last_epoch_us};
+    else if (rc < 0)
+        return es_pass_on(s->err, rc, &why);
     r.last_position = MIN(r.last_position, next.position - 1);
     r.last_epoch_us = MIN(r.last_epoch_us, next.epoch_us);
     r.own_from = MAX(r.own_from, r.first_version);

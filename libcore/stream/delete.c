@@ -184,13 +184,25 @@ bool es_may_replace_truncations(const esdb *db) {
     return !db->settings.replicated && !(db->settings.features_required & ES_FEATURE_PROOFS);
 }
 
+/* As es_stream_trace(), but returns ESDB_END and leaves zeros if the event is gone or damaged. */
+static int find_trace(const struct change *c, uint64_t version, struct es_event_trace *out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = es_stream_trace(c->db, c->stream, version, out, &why);
+    if (rc != ESDB_ENOTFOUND && rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, &why);
+    *out = (struct es_event_trace){0};
+    return ESDB_END;
+}
+
 /* Writes where the events are that retention truncates (removals.h); nothing if they are already gone. */
-static void put_removal(const struct change *c, const struct state *s, struct es_buffer *out) {
+static int put_removal(const struct change *c, const struct state *s, struct es_buffer *out, struct esdb_error *err) {
     struct es_event_trace first, last;
-    if (es_stream_trace(c->db, c->stream, c->before - 1, &last, NULL) < 0)
-        return;
-    if (es_stream_trace(c->db, c->stream, s->tombstones.truncated_before, &first, NULL) < 0)
-        first = (struct es_event_trace){0};
+    int rc = find_trace(c, c->before - 1, &last, err);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    rc = find_trace(c, s->tombstones.truncated_before, &first, err);
+    if (rc < 0)
+        return rc;
     struct es_removal r = {.stream = c->stream,
                            .first_version = s->tombstones.truncated_before,
                            .first_position = first.position,
@@ -206,6 +218,7 @@ static void put_removal(const struct change *c, const struct state *s, struct es
     if (s->tombstones.meta_version + 1 >= ES_SUMMARY_RECORDS && es_may_replace_truncations(c->db))
         es_removal_summarize(c->db, &r);
     es_removal_put(&r, out);
+    return 0;
 }
 
 static int add(const struct change *c, const struct state *s, const struct fmt_tombstone *l, esdb_batch *b,
@@ -220,13 +233,15 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
         rc = esdb_batch_expect(b, c->stream, c->expected, err);
     if (rc < 0)
         return rc;
-    put_data(c, *l, &data);
     if (l->kind == FMT_TOMBSTONE_ERASED)
         es_erased_event_put(&s->event, &metadata);
     else if (c->by_retention)
-        put_removal(c, s, &metadata);
+        rc = put_removal(c, s, &metadata, err);
     else if (l->kind == FMT_TOMBSTONE_TRUNCATED)
         es_truncation_end_put(c->db, c->stream, l->truncated_before, &metadata);
+    if (rc < 0)
+        return rc;
+    put_data(c, *l, &data);
     struct esdb_new_event e = {.stream_id = meta, .event_type = fmt_text(fmt_tombstone_type(l->kind)), .system = true};
     rc = es_batch_add_written(b, e, &data, &metadata, err);
     return rc == 0 && l->kind == FMT_TOMBSTONE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;

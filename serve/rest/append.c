@@ -60,15 +60,15 @@ static void key_id(const struct http_request *r, uint64_t nth, char out[37]) {
     esdb_source_id(fmt_text(name), 0, nth, out, NULL);
 }
 
-/* Returns whether the first request with this key had more events. */
-static bool had_more(struct http_request *r) {
+/* Answers with an error and returns false, unless the first request with this key had no further events. */
+static bool check_had_no_more(struct http_request *r) {
     const struct esdb_receipt *receipt = &r->appended->receipt;
     char next[37];
     struct esdb_text id = {next, sizeof next - 1};
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *cursor;
-    bool had;
+    struct esdb_error err = {0};
 
     key_id(r, receipt->count + 1, next);
     esdb_query_init(&q);
@@ -76,11 +76,16 @@ static bool had_more(struct http_request *r) {
     q.from_position = q.to_position = receipt->last_position + 1;
     q.ids = &id;
     q.id_count = 1;
-    if (esdb_cursor_open(r->db, &q, &cursor, NULL) != 0)
-        return false;
-    had = esdb_cursor_next(cursor, &e, NULL) == 0;
-    esdb_cursor_close(cursor);
-    return had;
+
+    int rc = esdb_cursor_open(r->db, &q, &cursor, &err);
+
+    if (rc == 0) {
+        rc = esdb_cursor_next(cursor, &e, &err);
+        esdb_cursor_close(cursor);
+    }
+    if (rc == 0)
+        return sv_conflict(r, "Idempotency-Key was used with other events");
+    return rc > 0 || rc == ESDB_EINCOMPLETE || rc == ESDB_ECORRUPT || sv_fail(r, rc, &err);
 }
 
 /* ---- ending ---- */
@@ -238,8 +243,7 @@ static bool check_appended(struct http_request *r) {
         return sv_problem(r, 412, ES_EXIT_CONFLICT, "%s", result->err.text);
     if (result->rc != 0)
         return sv_fail(r, result->rc, &result->err);
-    return !result->receipt.existed || !a->o.key || !had_more(r) ||
-           sv_conflict(r, "Idempotency-Key was used with other events");
+    return !result->receipt.existed || !a->o.key || check_had_no_more(r);
 }
 
 static void appended(struct http_request *r) {
