@@ -8,6 +8,7 @@
 #include "libcore/base/printed_time.h"
 #include "libcore/base/rfc3339.h"
 #include "libcore/base/warning.h"
+#include "libcore/index/bookmark.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
 #include "libcore/os/clock.h"
@@ -29,14 +30,19 @@ static int readable(struct es_view *v, uint64_t *ordinal, uint64_t end, uint64_t
     return ESDB_END;
 }
 
-/* Returns whether the event at `ordinal`, which retention has removed, was certainly not older than the time. The times
+/* Returns 1 if the event at `ordinal`, which retention has removed, was certainly not older than the time. The times
  * of removed events are not kept, but the clock at their append is. This does not decide about events that kept an
  * earlier time (esdb-append --preserve). */
-static bool is_surely_later(struct es_view *v, uint64_t ordinal, uint64_t time_us) {
-    struct fmt_frame f;
+static int is_surely_later(struct es_view *v, uint64_t ordinal, uint64_t time_us, struct esdb_error *err) {
+    struct es_frame_at at;
+    struct esdb_error why = {0};
     uint64_t offset;
-    return es_view_frame(v, (uint32_t)ordinal, &offset, NULL) == 0 && es_segment_frame(v->db, v->seg, offset, &f) &&
-           f.clock_us >= time_us && f.last_epoch_us >= f.clock_us;
+    int rc = es_view_frame(v, (uint32_t)ordinal, &offset, &why); /* ESDB_ENOTFOUND: a hole has replaced its frame */
+    if (rc == 0)
+        rc = es_frame_at(v->db, v->seg->header.first_position + ordinal, &at, &why);
+    if (rc == 0)
+        return at.frame.clock_us >= time_us && at.frame.last_epoch_us >= at.frame.clock_us;
+    return rc == ESDB_ECORRUPT || rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
 }
 
 /* Finds the ordinal of the first event in the view at or after the time; v->events if there is none. Removed events
@@ -55,8 +61,23 @@ static int search_view(struct es_view *v, uint64_t time_us, uint64_t *out, struc
         high = middle;
         first = rc == 0 ? at : first;
     }
-    *out = low < first && is_surely_later(v, low, time_us) ? low : first;
+    const int later = low < first ? is_surely_later(v, low, time_us, err) : 0;
+    if (later < 0)
+        return later;
+    *out = later ? low : first;
     return 0;
+}
+
+/* Opens the first segment from names[*at] up to `end` whose header is not damaged. ESDB_END: there is none. */
+static int open_intact(esdb *db, const uint64_t *names, size_t *at, size_t end, struct es_segment **out,
+                       struct esdb_error *err) {
+    for (; *at < end; ++*at) {
+        struct esdb_error why = {0};
+        const int rc = es_segment_open(db, names[*at], out, &why);
+        if (rc != ESDB_ECORRUPT)
+            return es_pass_on(err, rc, &why);
+    }
+    return ESDB_END;
 }
 
 /* Finds the segment that contains the first event at or after the time, if there is one: the newest that begins after
@@ -70,12 +91,11 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis
         return rc;
     size_t low = 0, high = count; /* segments before low begin before the time, those from high on do not */
     uint64_t found = 0;
-    while (low < high) {
+    while (rc >= 0 && low < high) {
         size_t middle = low + (high - low) / 2, at = middle;
         struct es_segment *s = NULL;
-        while (at < high && es_segment_get(db, names[at], &s, NULL) < 0)
-            at++;
-        if (at < high && s->header.last_epoch_us < time_us) {
+        rc = open_intact(db, names, &at, high, &s, err);
+        if (rc == 0 && s->header.last_epoch_us < time_us) {
             found = names[at];
             low = at + 1;
         } else
@@ -84,6 +104,8 @@ static int find_segment(esdb *db, uint64_t time_us, const struct es_horizon *vis
     if (found == 0 && count > 0)
         found = names[0];
     free(names);
+    if (rc < 0)
+        return rc;
     *out = found;
     return found ? 0 : es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path);
 }

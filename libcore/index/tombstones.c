@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/files/first_segment.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstone_table.h"
 #include "libcore/log/lock.h"
@@ -291,12 +292,12 @@ static int gather_from(struct es_tombstones *l, esdb *db, const struct es_horizo
     int rc = es_segment_list_until(db, vis->segment, &names, &count, NULL);
     if (rc < 0)
         return rc;
-    const size_t begun = from > 0 ? es_segments_until(db, names, count, from) : 0;
-    if (begun == 0 || count - begun >= RECENT_SEGMENTS_MAX) {
+    const size_t first = es_first_segment(db, names, count, from);
+    if (from == 0 || count == 0 || count - first > RECENT_SEGMENTS_MAX) {
         free(names);
         return gather(l, db, vis, wanted, end, NULL);
     }
-    for (size_t i = count; rc == 0 && i >= begun; i--) {
+    for (size_t i = count; rc == 0 && i > first; i--) {
         struct es_view v;
         rc = es_view_visible(db, vis, names[i - 1], &v, NULL);
         if (rc == 0)

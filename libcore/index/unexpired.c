@@ -8,6 +8,7 @@
 
 #include "format/checksum.h"
 #include "format/text/digits.h"
+#include "libcore/files/first_segment.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/stream_names.h"
@@ -201,8 +202,7 @@ static bool add_new(struct es_unexpired *u, esdb *db) {
         es_segment_list_until(db, vis.segment, &names, &count, NULL) < 0)
         return false;
     int rc = 0;
-    const size_t begun = es_segments_until(db, names, count, from);
-    for (size_t i = begun > 0 ? begun - 1 : 0; rc == 0 && i < count; i++) {
+    for (size_t i = es_first_segment(db, names, count, from); rc == 0 && i < count; i++) {
         struct es_view v;
         rc = es_view_visible(db, &vis, names[i], &v, NULL);
         if (rc == 0)

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "format/text/hex.h"
+#include "libcore/files/first_segment.h"
 
 /* No segment ever had more events. Without this limit, a forged hole could keep a walk busy for years. */
 #define SEGMENT_POSITIONS_MAX (FMT_SEGMENT_APPENDED_MAX / FMT_EVENT_HEADER_SIZE)
@@ -140,14 +141,6 @@ static int visit_segment(struct visit *v, struct es_segment *seg) {
     return es_reader_result(&v->reader, rc, v->err);
 }
 
-/* Returns the index in `names` of the segment at which a walk from this position begins. */
-static size_t first_segment(esdb *db, const uint64_t *names, size_t count, uint64_t from) {
-    if (from == 0)
-        return 0;
-    const size_t begun = es_segments_until(db, names, count, from);
-    return begun > 0 ? begun - 1 : 0;
-}
-
 int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, void *context, struct esdb_error *err) {
     struct visit v = {.db = db, .next = from, .end = end, .fn = fn, .context = context, .err = err};
     uint64_t *names = NULL;
@@ -155,7 +148,7 @@ int es_slots_each(esdb *db, uint64_t from, uint64_t end, es_slot_visitor *fn, vo
     int rc = es_horizon(db, &v.visible, err);
     if (rc == 0)
         rc = es_segment_list_until(db, v.visible.segment, &names, &count, err);
-    const size_t first = first_segment(db, names, count, from);
+    const size_t first = es_first_segment(db, names, count, from);
 
     db->borrowers++;
     for (size_t i = first; rc == 0 && i < count && v.next < end; i++) {

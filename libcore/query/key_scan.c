@@ -4,19 +4,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/files/first_segment.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/log/tail_scan.h"
 
 /* ---- which segments ---- */
 
 /* Keeps only segments that may contain positions of the range. */
 static void choose_segments(struct es_key_scan *s) {
+    const size_t first = es_first_segment(s->db, s->names, s->count, s->from_position);
+    if (first > 0) {
+        s->count -= first;
+        memmove(s->names, s->names + first, s->count * sizeof *s->names);
+    }
+    s->lacks_beginning = first == 0 && s->count > 0 && s->names[0] > 1;
     if (s->to_position < s->visible.end_position)
         s->count = es_segments_until(s->db, s->names, s->count, s->to_position);
-    size_t skip = s->from_position > 0 ? es_segments_until(s->db, s->names, s->count, s->from_position) : 0;
-    if (skip > 1) {
-        s->count -= skip - 1;
-        memmove(s->names, s->names + skip - 1, s->count * sizeof *s->names);
-    }
 }
 
 int es_key_scan_init(struct es_key_scan *s, esdb *db, uint64_t *hashes, size_t count, bool reverse,
@@ -120,6 +123,10 @@ int es_key_scan_next(struct es_key_scan *s, struct fmt_event *out, uint64_t *pos
         if (s->open)
             es_segment_leave(s->db, s->view.seg, s->opened);
         s->open = false;
+        if (s->lacks_beginning && (!s->reverse || s->seen == s->count)) {
+            s->lacks_beginning = false;
+            return es_fail_unconnected(s->db, s->names[0], 0, err);
+        }
         if (s->seen < s->count) {
             int rc = open_segment(s, err);
             if (rc < 0)

@@ -17,6 +17,7 @@ struct es_key_scan {
     uint64_t *names; /* segments, ascending; owned */
     size_t count, seen;
     bool open, told_segment, told_end;
+    bool lacks_beginning; /* of the log, which is still to be reported; any other gap shows in the segment before it */
     struct es_view view;
     bool opened; /* view.seg, by this scan */
     struct es_window window;

@@ -6,8 +6,10 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
+#include "libcore/files/first_segment.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/unexpired.h"
+#include "libcore/log/tail_scan.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/query/hidden.h"
 
@@ -82,6 +84,8 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
     }
     l->copies = (struct es_copies){.db = db, .tombstones = l->tombstones};
     l->damage = l->tombstones->damage;
+    if (l->count > 0 && l->names[0] > 1)
+        (void)es_fail_unconnected(db, l->names[0], 0, &l->damage);
     (void)es_horizon_is_whole(db, &l->visible, &l->damage);
     *out = l;
     return 0;
@@ -206,7 +210,9 @@ int esdb_lookup_get(esdb_lookup *l, uint64_t position, struct esdb_event *out, s
     size_t i = position < l->visible.end_position ? es_segments_until(l->db, l->names, l->count, position) : 0;
     if (i == 0)
         return es_fail(err, ESDB_ENOTFOUND, "no event at position %llu", (unsigned long long)position);
-    int rc = view_of(l, i - 1, &v, err);
+    int rc = view_of(l, --i, &v, err);
+    while (rc == 0 && i > 0 && v->seg->header.first_position > position) /* the search could not open it */
+        rc = view_of(l, --i, &v, err);
     uint64_t ordinal = rc == 0 ? position - v->seg->header.first_position : 0;
     if (rc == 0)
         rc = ordinal <= UINT32_MAX ? read_event(l, v, (uint32_t)ordinal, out, err) : ESDB_ENOTFOUND;
@@ -224,8 +230,7 @@ void es_found_open(struct es_found *f, struct esdb_lookup *l, enum fmt_event_key
     l->window.lone = kind == FMT_EVENT_KEY_ID;
     f->hash = fmt_event_key_hash(kind, value);
     f->high = to < l->visible.end_position ? es_segments_until(l->db, l->names, l->count, to) : l->count;
-    f->low = from > 0 ? es_segments_until(l->db, l->names, l->count, from) : 0;
-    f->low -= f->low > 0;
+    f->low = es_first_segment(l->db, l->names, f->high, from);
 }
 
 /* Searches the next segment. */

@@ -4,32 +4,12 @@
 #include <stdlib.h>
 
 #include "libcore/files/damage_report.h"
+#include "libcore/files/first_segment.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
 
 /* ---- where to begin ---- */
-
-/* Returns the index in names of the newest segment that begins at or before the position. Segments with damaged headers
- * are skipped here; reading reports them. */
-static size_t find_segment(esdb *db, const uint64_t *names, size_t count, uint64_t position) {
-    size_t low = 0, high = count; /* the result is in [low, high) */
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2, at = middle;
-        struct es_segment *s = NULL;
-        while (at > low && es_segment_open(db, names[at], &s, NULL) < 0)
-            at--;
-        if (at == low)
-            high = middle > low + 1 ? middle : low + 1;
-        else if (s->header.first_position <= position)
-            low = at == middle ? middle : at;
-        else
-            high = at;
-        if (at != middle && at != low && s && s->header.first_position <= position)
-            break; /* damage in between: start before it */
-    }
-    return low;
-}
 
 /* Starts the walk with the frame at the offset, without checking the chain to earlier frames. */
 static void trust(struct fmt_walk *w, size_t offset, const struct fmt_frame *f) {
@@ -175,7 +155,7 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
     int rc = es_segment_list(db, &s->names, &s->count, err);
     if (rc < 0)
         return rc;
-    size_t at = position > 0 ? find_segment(db, s->names, s->count, position) : 0;
+    size_t at = es_first_segment(db, s->names, s->count, position);
     uint64_t name = s->count ? s->names[at] : visible->segment;
     if (s->visible.lost_segment == 0 && !db->settings.replicated)
         s->visible.lost_segment = unconnected(db, visible, s->names, s->count);

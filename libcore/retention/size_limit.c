@@ -12,6 +12,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/number.h"
 #include "libcore/files/file_names.h"
+#include "libcore/files/first_segment.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/link_stream.h"
@@ -179,9 +180,8 @@ int es_size_of_sealed_from(esdb *db, uint64_t position, uint64_t *size, struct e
     const int rc = es_segment_list_some(db, &names, &count, err);
     if (rc != 0)
         return rc;
-    const size_t begun = es_segments_until(db, names, count, position);
     *size = 0;
-    for (size_t i = begun > 0 ? begun - 1 : 0; i + 1 < count; i++) {
+    for (size_t i = es_first_segment(db, names, count, position); i + 1 < count; i++) {
         *size += es_size_of_segment(db, names[i], &index);
         *size += index;
     }
@@ -213,9 +213,9 @@ static int measure_before(esdb *db, uint64_t position, uint64_t *size, struct es
         rc = es_segment_list_some(db, &names, &count, err);
     if (rc != 0)
         return rc;
-    const size_t begun = position >= end ? count + 1 : es_segments_until(db, names, count, position);
-    *size = begun == count ? offset_in_newest(db, position) : 0;
-    for (size_t i = 0; i + 1 < begun; i++) {
+    const size_t older = position >= end ? count : es_first_segment(db, names, count, position);
+    *size = older + 1 == count ? offset_in_newest(db, position) : 0;
+    for (size_t i = 0; i < older; i++) {
         *size += es_size_of_segment(db, names[i], &index);
         *size += index;
     }

@@ -1,0 +1,64 @@
+#!/usr/bin/env bats
+# A segment that is missing, or cannot be read for a moment, never shortens an answer silently.
+load ../lib/load
+
+# The event at position N has the time @(start + N).
+start=1767225600
+
+setup() {
+    esdb_setup
+    new_store store --segment-size 64K
+    seq 0 1999 | awk -v start=$start '{
+        printf "{\"event_type\":\"T\",\"event_id\":\"e%d\",\"epoch_us\":%d000000,\"data\":\"%080d\"}\n", $1, start + $1, $1
+    }' | esdb-append -q --preserve --batch 20 log
+}
+
+# assert_right_or_fails OUTPUT COMMAND...: makes each of the first reads of each segment fail in turn.
+assert_right_or_fails() {
+    local segment nth answer
+    for segment in "$(realpath store)"/log/*.log; do
+        for nth in 1 2 3; do
+            answer=$(ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 \
+                strace -qq -A -o calls -P "$segment" -e "inject=pread64:error=EIO:when=$nth" "${@:2}") || continue
+            assert_equal "$answer" "$1"
+        done
+    done
+    grep -q INJECTED calls
+}
+
+@test "every way to read reports a missing segment" {
+    local segments=(store/log/*.log) segment
+    mkdir aside
+    for segment in "${segments[@]:0:2}"; do
+        mv "${segment%log}"* aside
+        run -5 esdb-read --all -c
+        run -5 esdb-read --all -c --reverse
+        run -5 esdb-read --all -c -t T
+        run -5 esdb-read --all -c -t T --reverse
+        run -5 esdb-read --all -c -t T --since @$((start + 5)) --until @$((start + 500))
+        run -5 esdb-read --all -c --as-of @$((start + 500))
+        run -5 esdb-read --all -c --reverse --until @$((start + 500))
+        run -5 esdb-read log -c
+        run -5 esdb-read 'l*' -c
+        run -5 esdb-tail --all -t T --from start --until-end --fields position
+        run -5 esdb-trace chain unknown
+        run -5 esdb-backup restore -q --to @$((start + 500)) store new
+        mv aside/* store/log
+    done
+}
+
+@test "a read by type shows the events after a missing beginning" {
+    rm store/log/0000000000000001.*
+    assert_equal "$(esdb-read --all -t T --fields position)" "$(esdb-read --all --fields position)"
+    run -5 esdb-read --all -t T --to pos:5
+    run -0 esdb-read --all -t T --from pos:1900 -c
+    assert_output 100
+}
+
+@test "a read from a position passes over no segment because of an error" {
+    assert_right_or_fails 1990 esdb-read --all -t T --from pos:10 -c
+}
+
+@test "a search for a time passes over no segment because of an error" {
+    assert_right_or_fails 1400 esdb-read --all --as-of @$((start + 1399)) -c
+}
