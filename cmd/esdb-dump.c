@@ -16,6 +16,7 @@
 #include "format/live_index.h"
 #include "format/segment_format.h"
 #include "format/table_format.h"
+#include "libcore/base/error.h"
 
 static const struct es_option options[] = {
     {'v', "events", NULL, .help = "also print a line for each event, index entry or key"},
@@ -150,6 +151,8 @@ static void find_newest(struct dump *d, char *dir) {
     d->dir = dir;
     d->newest[0] = '\0';
     DIR *list = opendir(dir);
+    if (!list && es_is_shortage(-errno))
+        fail(dir, errno);
     for (struct dirent *e; list && (e = readdir(list)) != NULL;)
         if (is_segment(e) && strcmp(e->d_name, d->newest) > 0)
             memcpy(d->newest, e->d_name, 21);
@@ -233,7 +236,7 @@ static int is_index(const struct dirent *e) {
     return is_named_as(TABLE, e->d_name) || is_named_as(LIVE, e->d_name);
 }
 
-/* Dumps the matching files of a directory of the store. Returns their number; -1: no such directory. */
+/* Dumps the matching files of a directory of the store. Returns their number; -1: see errno. */
 static int dump_folder(struct dump *d, const char *store, const char *folder, int (*pass)(const struct dirent *)) {
     char *dir = join(store, strlen(store), folder);
     struct dirent **names;
@@ -268,8 +271,10 @@ static void dump_store(struct dump *d, const char *store) {
         if (access(head, F_OK) == 0)
             dump_file(d, head, "head");
         free(head);
-        dump_folder(d, store, "log", is_index);
-        dump_folder(d, store, "tables", is_visible);
+        if (dump_folder(d, store, "log", is_index) < 0)
+            fail(store, errno);
+        if (dump_folder(d, store, "tables", is_visible) < 0 && errno != ENOENT && errno != ENOTDIR)
+            fail(store, errno);
     }
 }
 
