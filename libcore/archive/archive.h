@@ -134,7 +134,7 @@ struct es_archive_manifest {
     unsigned char store_id[16];
     bool has_incarnation;    /* archives of older versions lack it */
     uint64_t incarnation;    /* of the last event, as returned by esdb_fork_of */
-    uint64_t history;        /* es_archive_history_at() its last position; 0: not named. It is in the tar header */
+    uint64_t history;        /* es_archive_probe_history() its last position; 0: not named. It is in the tar header */
     struct es_buffer erased; /* JSON objects, separated by commas: events that were erased from the archive */
     char salts_digest[33];   /* "": it has no salts */
     struct es_buffer salts;
@@ -217,6 +217,8 @@ bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m);
 /* Returns the incarnation in which the event at a position was appended, whether or not the store was ever restored. 0: the
  * log cannot tell. */
 uint64_t es_archive_history_at(esdb *db, uint64_t position);
+/* The same, as part of a verdict (probe.h). */
+uint64_t es_archive_probe_history(esdb *db, uint64_t position, struct esdb_error *failure);
 
 /* Sets the incarnation and the history in *m, the manifest of an archive that has lost some events of `was`. */
 void es_archive_carry_history(esdb *db, const struct es_archive_manifest *was, struct es_archive_manifest *m);
@@ -224,10 +226,14 @@ void es_archive_carry_history(esdb *db, const struct es_archive_manifest *was, s
 /* Returns whether the store certainly never had the stream. */
 bool es_archive_never_had(esdb *db, struct esdb_text stream);
 
+/* Fails if an error other than damage keeps the log from being read. */
+int es_archive_decide_owner(esdb *db, const struct es_archive_manifest *m, enum es_archive_owner *owner,
+                            struct esdb_error *err);
+/* The same, but after such an error an archive of another history may count as the store's own. */
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m);
 
 /* For an archive of another history: returns the position before which its events are also this store's. */
-uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m);
+uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m, struct esdb_error *failure);
 
 /* For an archive in the store's own folder. ESDB_ECORRUPT: it is of another history, and its key hides that archived
  * events of this history are missing. Other errors: that could not be found out. */
@@ -238,7 +244,7 @@ int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, vo
                         struct es_archive_manifest *m, enum es_archive_owner *owner, struct esdb_error *err);
 /* The second half of that, for an archive whose loading has returned rc. Returns rc unless the owner is known. */
 int es_archive_find_owner(esdb_archive *a, const char *key, int rc, const struct es_archive_manifest *m,
-                          enum es_archive_owner *owner);
+                          enum es_archive_owner *owner, struct esdb_error *err);
 int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err);
 
 /* Returns whether an archive is known to be another store's; one that cannot be read is not. For lists only: the handle

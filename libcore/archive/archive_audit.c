@@ -202,14 +202,14 @@ static uint64_t size_of(const esdb_archive *a, const char *key) {
 /* Returns the first version of an archive that the store has given to an event of its own since a restore, or UINT64_MAX. */
 static uint64_t first_reused_version(esdb_archive *a, const struct es_archive_entry *e) {
     struct es_archive_manifest m;
+    struct es_archive_fork fork;
     uint64_t first = UINT64_MAX;
     if (!a->db->settings.restored || a->command)
         return first;
     if (es_archive_load_manifest(a, e->key, &m, NULL) == 0 &&
-        es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OF_OTHER_HISTORY) {
-        const struct es_archive_fork fork = es_archive_fork_find(a->db, &m);
+        es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OF_OTHER_HISTORY &&
+        es_archive_fork_find(a->db, &m, &fork, NULL) == 0)
         first = es_archive_fork_own_from(a->db, &fork, ES_ARCHIVE_STREAM(e), (struct es_version_range){e->from, e->to});
-    }
     es_archive_manifest_release(&m);
     return first;
 }

@@ -30,7 +30,8 @@ static int inspect(esdb_archive *a, const struct es_archive_entry *e, int fd, bo
     if (rc == 0)
         rc = fd < 0 ? es_archive_load(a, e->key, look, &x, &m, err)
                     : es_archive_load_file(fd, e->key, look, &x, &m, err);
-    if (rc == 0 && es_archive_owner_by(a->db, &m) != ES_ARCHIVE_OWN)
+    enum es_archive_owner owner;
+    if (rc == 0 && (rc = es_archive_decide_owner(a->db, &m, &owner, err)) == 0 && owner != ES_ARCHIVE_OWN)
         rc = es_fail(err, ESDB_EHISTORY, "%s: belongs to another store, or to another history of this one", e->key);
     *has_erased = x.has_erased;
     es_archive_manifest_release(&m);

@@ -66,7 +66,7 @@ bool es_archive_is_erased(const esdb *db, const struct es_buffer *erasures, cons
     return false;
 }
 
-/* Returns 1 if so. An archive that is unreadable is not known to be of this history. Whoever reads its events meets that failure. */
+/* Returns 1 if so. A damaged or missing archive is not known to be of this history. Whoever reads its events meets that failure. */
 static int is_of_this_history(esdb_archive *a, const char *key, struct esdb_error *err) {
     struct es_archive_manifest m;
     struct esdb_error why = {0};
@@ -74,7 +74,7 @@ static int is_of_this_history(esdb_archive *a, const char *key, struct esdb_erro
     const int rc = es_archive_load_own(a, key, NULL, NULL, &m, &owner, &why);
     const bool is_own = rc == 0 && owner == ES_ARCHIVE_OWN && m.has_incarnation;
     es_archive_manifest_release(&m);
-    return es_is_shortage(rc) ? es_pass_on(err, rc, &why) : is_own;
+    return rc == ESDB_ECORRUPT || rc == ESDB_ENOTFOUND || rc == 0 ? is_own : es_pass_on(err, rc, &why);
 }
 
 /* An erasure that has found only a link's copy does not know the time of the original. The time serves to tell histories
@@ -125,7 +125,10 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
     (void)line;
     if (!id)
         return 0;
-    struct found f = {e->version, e->epoch_us, id, !x->fork || es_archive_fork_shares(x->a->db, x->fork, e)};
+    const int shared = x->fork ? es_archive_fork_shares(x->a->db, x->fork, e, err) : 1;
+    if (shared < 0)
+        return shared;
+    struct found f = {e->version, e->epoch_us, id, shared == 1};
     if (x->spares_other_history && !f.is_of_this_history)
         return 0;
     return es_buffer_add(&x->events, &f, sizeof f) < 0 ? es_fail(err, -ENOMEM, "an archive") : 0;
@@ -134,7 +137,9 @@ static int look(void *context, const struct esdb_event *e, struct esdb_text line
 static int keep(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct erasing *x = context;
     (void)line;
-    const bool goes = wanted(x, e) && (!x->spares_other_history || es_archive_fork_shares(x->a->db, x->fork, e));
+    int goes = wanted(x, e) != NULL;
+    if (goes && x->spares_other_history && (goes = es_archive_fork_shares(x->a->db, x->fork, e, err)) < 0)
+        return goes;
     return goes ? 0 : es_draft_add(&x->draft, e, x->old->salt, err);
 }
 
@@ -218,9 +223,9 @@ static int find_events(struct erasing *x, const char *key, struct es_archive_for
                        struct esdb_error *err) {
     struct es_archive_manifest m;
     x->events.len = 0;
-    const int rc = es_archive_load_own(x->a, key, look, x, &m, owner, err);
+    int rc = es_archive_load_own(x->a, key, look, x, &m, owner, err);
     if (rc == 0 && fork && x->events.len > 0 && *owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-        *fork = es_archive_fork_find(x->a->db, &m);
+        rc = es_archive_fork_find(x->a->db, &m, fork, err);
     es_archive_manifest_release(&m);
     return rc;
 }
@@ -292,8 +297,9 @@ static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_t
     struct copies *c = context;
     const struct es_version_range version = {e->version, e->version};
     (void)line;
-    if (c->fork && !es_archive_fork_shares(c->db, c->fork, e))
-        return 0;
+    const int shared = c->fork ? es_archive_fork_shares(c->db, c->fork, e, err) : 1;
+    if (shared <= 0)
+        return shared;
     if (!es_archived_copy_is_stale(c->tombstones, e)) {
         const struct wanted *id = c->by_id ? wanted(c->by_id, e) : NULL;
         struct named_source named = {.id = id};
@@ -308,13 +314,16 @@ static int look_at_copy(void *context, const struct esdb_event *e, struct esdb_t
 /* Looks again at an archive of another history, in which the versions after the fork stand for other events. */
 static int keep_shared_copies(esdb_archive *a, struct copies *c, const char *key, const struct es_archive_manifest *m,
                               struct esdb_error *err) {
-    const struct es_archive_fork fork = es_archive_fork_find(a->db, m);
+    struct es_archive_fork fork;
+    int rc = es_archive_fork_find(a->db, m, &fork, err);
+    if (rc < 0)
+        return rc;
     const size_t all = c->versions.len;
     struct es_archive_manifest again;
     enum es_archive_owner owner;
     c->sources.len = c->versions.len = 0;
     c->fork = &fork;
-    const int rc = es_archive_load_own(a, key, look_at_copy, c, &again, &owner, err);
+    rc = es_archive_load_own(a, key, look_at_copy, c, &again, &owner, err);
     c->fork = NULL;
     c->has_others = c->versions.len < all;
     es_archive_manifest_release(&again);

@@ -35,8 +35,11 @@ struct shared_part {
 
 static int note_if_shared(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct shared_part *part = context;
-    (void)line, (void)err;
-    if (es_archive_fork_shares(part->db, &part->fork, e)) {
+    const int shared = es_archive_fork_shares(part->db, &part->fork, e, err);
+    (void)line;
+    if (shared < 0)
+        return shared;
+    if (shared) {
         part->before = e->version + 1;
     } else {
         part->other_from = MIN(part->other_from, e->version);
@@ -48,8 +51,11 @@ static int note_if_shared(void *context, const struct esdb_event *e, struct esdb
 static int find_shared_part(esdb_archive *a, const char *key, const struct es_archive_manifest *m,
                             struct shared_part *out, struct esdb_error *err) {
     struct es_archive_manifest again;
-    *out = (struct shared_part){.db = a->db, .fork = es_archive_fork_find(a->db, m), .other_from = UINT64_MAX};
-    const int rc = es_archive_load(a, key, note_if_shared, out, &again, err);
+    *out = (struct shared_part){.db = a->db, .other_from = UINT64_MAX};
+    int rc = es_archive_fork_find(a->db, m, &out->fork, err);
+    if (rc < 0)
+        return rc;
+    rc = es_archive_load(a, key, note_if_shared, out, &again, err);
     es_archive_manifest_release(&again);
     return rc;
 }
@@ -73,7 +79,10 @@ int es_evidence_examine(struct es_evidence *v, esdb_archive *a, const struct es_
     if (!es_coverage_overlaps(&v->wanted, name_of(a->db, e), e->from, e->to))
         return 0;
     int rc = es_archive_load(a, e->key, NULL, NULL, &m, &why);
-    if (rc == 0 && es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN)
+    enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
+    if (rc == 0)
+        rc = es_archive_decide_owner(a->db, &m, &owner, &why);
+    if (rc == 0 && owner == ES_ARCHIVE_OWN)
         es_coverage_put(&v->verified, name_of(a->db, e), e->from, e->to);
     else if (rc == 0 && es_archive_is_of(a->db, &m))
         rc = add_shared_part(v, a, e, &m, &why);

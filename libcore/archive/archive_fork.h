@@ -16,13 +16,15 @@ struct es_archive_fork {
         reused_from; /* events from this version on are not shared, whatever their positions; UINT64_MAX: unknown */
 };
 
-struct es_archive_fork es_archive_fork_find(esdb *db, const struct es_archive_manifest *m);
+int es_archive_fork_find(esdb *db, const struct es_archive_manifest *m, struct es_archive_fork *out,
+                         struct esdb_error *err);
 
 /* Returns the latest position at which the histories may have parted. */
 uint64_t es_archive_fork_position(const struct es_archive_fork *fork);
 
-/* Returns whether an event of that archive is also this store's. False if in doubt. */
-bool es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e);
+/* Returns 1 if an event of that archive is also this store's, and 0 if it is not or the log does not show it. */
+int es_archive_fork_shares(esdb *db, const struct es_archive_fork *fork, const struct esdb_event *e,
+                           struct esdb_error *err);
 
 /* Takes note of an event that is not shared. If it precedes restored_end, the histories have parted earlier. */
 void es_archive_fork_note_other(struct es_archive_fork *fork, const struct esdb_event *e);

@@ -129,9 +129,12 @@ int esdb_archive_list(esdb_archive *a, const struct esdb_query *q,
 
 int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_info *out, struct esdb_error *err) {
     struct es_archive_manifest m = {0};
+    enum es_archive_owner owner;
     int rc = es_archive_holder(a, key, &a, err);
     if (rc == 0)
         rc = es_archive_load(a, key, NULL, NULL, &m, err);
+    if (rc == 0)
+        rc = es_archive_decide_owner(a->db, &m, &owner, err);
     if (rc == 0)
         *out = (struct esdb_archive_info){.from = m.from,
                                           .to = m.to,
@@ -141,7 +144,7 @@ int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_archive_in
                                           .first_epoch_us = m.first_epoch_us,
                                           .last_epoch_us = m.last_epoch_us,
                                           .size = m.size,
-                                          .own = es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN};
+                                          .own = owner == ES_ARCHIVE_OWN};
     es_archive_manifest_release(&m);
     return rc;
 }

@@ -4,10 +4,10 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive_cluster.h"
-#include "libcore/index/bookmark.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/probe.h"
 #include "libcore/query/removals.h"
 
 bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
@@ -16,70 +16,82 @@ bool es_archive_is_of(const esdb *db, const struct es_archive_manifest *m) {
 
 /* False: there is no frame at the position, or its incarnation may not be that of the event. A restore gives its own to the
  * frame that it cuts, and a hole has that of the first frame that it replaces. */
-static bool find_history(esdb *db, uint64_t position, struct es_frame_at *at) {
+static bool find_history(esdb *db, uint64_t position, struct es_frame_at *at, struct esdb_error *failure) {
     const struct es_settings *s = &db->settings;
-    if (es_frame_at(db, position, at, NULL) < 0)
+    if (!es_probe_frame(db, position, at, failure))
         return false;
     if (!s->restored || at->end_position < s->restored_position)
         return true;
     return position >= s->restored_position && at->last_index == at->frame.index;
 }
 
-uint64_t es_archive_history_at(esdb *db, uint64_t position) {
+uint64_t es_archive_probe_history(esdb *db, uint64_t position, struct esdb_error *failure) {
     struct es_frame_at at = {0};
-    return find_history(db, position, &at) ? at.frame.incarnation : 0;
+    return find_history(db, position, &at, failure) ? at.frame.incarnation : 0;
+}
+
+uint64_t es_archive_history_at(esdb *db, uint64_t position) {
+    return es_archive_probe_history(db, position, NULL);
 }
 
 /* Returns whether the archive names a history that this store has certainly not had at its last position. This also tells apart
  * stores of one id that were created or bootstrapped separately. */
-static bool names_other_history(esdb *db, const struct es_archive_manifest *m, uint64_t end) {
+static bool names_other_history(esdb *db, const struct es_archive_manifest *m, uint64_t end,
+                                struct esdb_error *failure) {
     struct es_frame_at at = {0};
     if (m->history == 0 || m->history == db->settings.incarnation || end == 0)
         return false;
     if (m->last_position >= end) /* a node that lags may have earlier incarnations still to come */
-        return es_archive_history_at(db, end - 1) == db->settings.incarnation;
-    if (!find_history(db, m->last_position, &at) || at.frame.incarnation == m->history)
+        return es_archive_probe_history(db, end - 1, failure) == db->settings.incarnation;
+    if (!find_history(db, m->last_position, &at, failure) || at.frame.incarnation == m->history)
         return false;
     /* Salvaging has to guess the incarnation of the frames that a hole replaces. */
     return !fmt_frame_is_hole(&at.frame) || at.end_position >= end ||
-           es_archive_history_at(db, at.end_position) != m->history;
+           es_archive_probe_history(db, at.end_position, failure) != m->history;
+}
+
+/* Returns whether the record of a removal shows that the archive's last version had no time from since_us to that in the archive. */
+static bool was_removed_with_other_time(esdb *db, const struct es_archive_manifest *m, uint64_t since_us,
+                                        struct esdb_error *failure) {
+    struct esdb_error why = {0};
+    bool is_other = false;
+    const int rc =
+        es_removed_had_other_time(db, ES_ARCHIVE_STREAM(m), m->to, since_us, m->last_epoch_us, &is_other, &why);
+    return es_probe(rc, &why, failure) && is_other;
 }
 
 /* Returns whether the time of the archive's last event shows that it was not in a hole: times never decrease, and the record of
  * the removal has those of its first and last event. */
-static bool has_other_time(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole) {
+static bool has_other_time(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole,
+                           struct esdb_error *failure) {
     struct es_frame_at previous;
-    bool is_other = false;
-    if (hole->frame.first_position > 0 && es_frame_at(db, hole->frame.first_position - 1, &previous, NULL) == 0 &&
+    if (hole->frame.first_position > 0 && es_probe_frame(db, hole->frame.first_position - 1, &previous, failure) &&
         m->last_epoch_us < previous.frame.last_epoch_us)
         return true;
-    return es_removed_had_other_time(db, ES_ARCHIVE_STREAM(m), m->to, m->last_epoch_us, m->last_epoch_us, &is_other,
-                                     NULL) == 0 &&
-           is_other;
+    return was_removed_with_other_time(db, m, m->last_epoch_us, failure);
 }
 
 /* A restore to a time keeps the whole hole in which that time lies, but drops its later events. Returns whether the archive's last
  * event was one of them, which shows once the store has removed a newer event with the same version. */
-static bool was_dropped_from_hole(esdb *db, const struct es_archive_manifest *m) {
+static bool was_dropped_from_hole(esdb *db, const struct es_archive_manifest *m, struct esdb_error *failure) {
     const struct es_settings *s = &db->settings;
     struct es_frame_at at;
-    bool is_newer = false;
-    if (!s->restored || m->last_position >= s->restored_position || es_frame_at(db, m->last_position, &at, NULL) < 0 ||
-        at.end_position < s->restored_position)
+    if (!s->restored || m->last_position >= s->restored_position ||
+        !es_probe_frame(db, m->last_position, &at, failure) || at.end_position < s->restored_position)
         return false;
-    return es_removed_had_other_time(db, ES_ARCHIVE_STREAM(m), m->to, 0, m->last_epoch_us, &is_newer, NULL) == 0 &&
-           is_newer;
+    return was_removed_with_other_time(db, m, 0, failure);
 }
 
 /* Returns whether the archive's last event belongs to another history: one that it names, or because either store was restored
  * from an older copy in between. If this can no longer be determined, the event counts as this store's own. */
-static bool diverges(esdb *db, const struct es_archive_manifest *m) {
+static bool diverges(esdb *db, const struct es_archive_manifest *m, struct esdb_error *failure) {
     const struct es_settings *s = &db->settings;
     struct es_frame_at at = {.frame = {.incarnation = 0}};
     struct es_horizon v;
-    if (es_horizon(db, &v, NULL) < 0)
+    struct esdb_error why = {0};
+    if (!es_probe(es_horizon(db, &v, &why), &why, failure))
         return false;
-    if (names_other_history(db, m, v.end_position) || was_dropped_from_hole(db, m))
+    if (names_other_history(db, m, v.end_position, failure) || was_dropped_from_hole(db, m, failure))
         return true;
     if (m->last_position >= v.end_position)
         return !s->replicated; /* a node may lag behind */
@@ -88,15 +100,24 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m) {
     if (s->restored && m->last_position >= s->restored_position && m->incarnation == 0)
         return true; /* appended to the original after this store was restored from it */
     if (s->restored && m->last_position >= s->restored_position &&
-        (es_frame_at(db, m->last_position, &at, NULL) < 0 || at.last_index != at.frame.index))
-        return has_other_time(db, m, &at); /* one hole replaces several frames */
+        (!es_probe_frame(db, m->last_position, &at, failure) || at.last_index != at.frame.index))
+        return has_other_time(db, m, &at, failure); /* one hole replaces several frames */
     return at.frame.incarnation != m->incarnation;
 }
 
+int es_archive_decide_owner(esdb *db, const struct es_archive_manifest *m, enum es_archive_owner *owner,
+                            struct esdb_error *err) {
+    struct esdb_error failure = {0};
+    *owner = ES_ARCHIVE_OF_OTHER_STORE;
+    if (es_archive_is_of(db, m))
+        *owner = diverges(db, m, &failure) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+    return es_pass_on(err, failure.code, &failure);
+}
+
 enum es_archive_owner es_archive_owner_by(esdb *db, const struct es_archive_manifest *m) {
-    if (!es_archive_is_of(db, m))
-        return ES_ARCHIVE_OF_OTHER_STORE;
-    return diverges(db, m) ? ES_ARCHIVE_OF_OTHER_HISTORY : ES_ARCHIVE_OWN;
+    enum es_archive_owner owner;
+    (void)es_archive_decide_owner(db, m, &owner, NULL);
+    return owner;
 }
 
 /* The log says in which incarnation the new last event of the store's own archive was appended. Of another history, that is known
@@ -134,13 +155,13 @@ bool es_archive_never_had(esdb *db, struct esdb_text stream) {
 /* ---- archives of another history ---- */
 
 /* Returns the position up to which the log goes on in the archive's history from its first event; 0: it is not in it there. */
-static uint64_t end_of_history(esdb *db, const struct es_archive_manifest *m) {
+static uint64_t end_of_history(esdb *db, const struct es_archive_manifest *m, struct esdb_error *failure) {
     struct es_frame_at at;
     uint64_t low = m->first_position, high;
-    if (m->history == 0 || esdb_end_position(db, &high, NULL) < 0)
+    if (m->history == 0 || !es_probe_end(db, &high, failure))
         return 0;
     for (uint64_t probe = low; low < high; probe = low + (high - low) / 2) { /* no incarnation ever returns */
-        if (es_frame_at(db, probe, &at, NULL) == 0 && at.frame.incarnation == m->history)
+        if (es_probe_frame(db, probe, &at, failure) && at.frame.incarnation == m->history)
             low = probe + 1;
         else
             high = probe;
@@ -150,11 +171,11 @@ static uint64_t end_of_history(esdb *db, const struct es_archive_manifest *m) {
 
 /* The settings know only the earliest position to which the store was restored. One that differs even before that comes from
  * an earlier fork, whose position is unknown. */
-uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m) {
+uint64_t es_archive_common_end(esdb *db, const struct es_archive_manifest *m, struct esdb_error *failure) {
     const struct es_settings *s = &db->settings;
     if (!s->restored || m->last_position < s->restored_position)
-        return was_dropped_from_hole(db, m) ? s->restored_position : 0;
-    const uint64_t end = end_of_history(db, m);
+        return was_dropped_from_hole(db, m, failure) ? s->restored_position : 0;
+    const uint64_t end = end_of_history(db, m, failure);
     return end > s->restored_position ? end : s->restored_position;
 }
 
@@ -182,7 +203,7 @@ static int stop_if_hidden(void *context, const struct es_archive_gap *gap, struc
 int es_archive_check_history(esdb *db, const char *key, const struct es_archive_manifest *m, struct esdb_error *err) {
     if (es_archive_owner_by(db, m) != ES_ARCHIVE_OF_OTHER_HISTORY)
         return 0;
-    const bool spans_fork = m->first_position < es_archive_common_end(db, m);
+    const bool spans_fork = m->first_position < es_archive_common_end(db, m, NULL);
     struct es_archive_rules rules;
     struct es_coverage others = {0};
     struct foreign_versions foreign = {ES_ARCHIVE_STREAM(m), spans_fork ? m->to : m->from, m->to, &rules.notes};
@@ -243,13 +264,11 @@ static int take_own(void *context, const struct esdb_event *e, struct esdb_text 
 }
 
 int es_archive_find_owner(esdb_archive *a, const char *key, int rc, const struct es_archive_manifest *m,
-                          enum es_archive_owner *owner) {
+                          enum es_archive_owner *owner, struct esdb_error *err) {
     if (rc == ESDB_ECORRUPT && es_archive_is_noted(a) && es_archive_never_had(a->db, ES_ARCHIVE_STREAM(m)))
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
-    else if (rc < 0)
+    else if (rc < 0 || (rc = es_archive_decide_owner(a->db, m, owner, err)) < 0)
         return rc;
-    else
-        *owner = es_archive_owner_by(a->db, m);
     remember(a, key, *owner == ES_ARCHIVE_OF_OTHER_STORE);
     return 0;
 }
@@ -271,7 +290,7 @@ int es_archive_load_own(esdb_archive *a, const char *key, es_archive_take fn, vo
     struct own_events o = {a->db, m, fn, context};
     struct esdb_error why = {0};
     const int rc = fn ? es_archive_load(a, key, take_own, &o, m, &why) : load_for_owner(a, key, m, &why);
-    return es_pass_on(err, es_archive_find_owner(a, key, rc, m, owner), &why);
+    return es_pass_on(err, es_archive_find_owner(a, key, rc, m, owner, err), &why);
 }
 
 int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner *owner, struct esdb_error *err) {

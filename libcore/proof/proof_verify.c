@@ -243,7 +243,7 @@ static void check_gap(struct audit *a, const struct es_listed_archive *archive, 
 /* Checks the archive whose events begin at `first` in a->archived for gaps, and drops those that are not of this history.
  * From an archive of another history, readers get only what precedes the fork. */
 static void sift_archive(struct audit *a, const struct es_listed_archive *archive, size_t first, bool is_own) {
-    const uint64_t end = is_own ? a->end : es_archive_common_end(a->db, &a->manifest);
+    const uint64_t end = is_own ? a->end : es_archive_common_end(a->db, &a->manifest, NULL);
     size_t kept = first;
     while (kept < archived_count(a) && archived_at(a, kept)->position < end)
         kept++;

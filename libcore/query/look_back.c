@@ -11,6 +11,7 @@
 #include "format/system_streams.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/probe.h"
 
 #define SLOTS 4096u
 #define DOUBTS 256u        /* streams whose first number is looked into */
@@ -66,16 +67,9 @@ static struct run *find_run(struct look_back *b, struct esdb_text stream) {
     return &b->runs[slot];
 }
 
-/* Notes a failure, unless it only says that events are damaged or gone. */
-static bool succeeds(struct look_back *b, int rc, const struct esdb_error *why) {
-    if (rc != ESDB_ECORRUPT && rc != ESDB_EINCOMPLETE && rc != ESDB_ENOTFOUND)
-        es_pass_on(&b->failure, rc, why);
-    return rc == 0;
-}
-
 static bool next_line(struct look_back *b, esdb_cursor *c, struct esdb_event *out) {
     struct esdb_error why = {0};
-    return c && succeeds(b, esdb_cursor_next(c, out, &why), &why);
+    return c && es_probe(esdb_cursor_next(c, out, &why), &why, &b->failure);
 }
 
 /* Returns a cursor over the versions low .. high-1, or NULL. */
@@ -87,7 +81,7 @@ static esdb_cursor *open_versions(struct look_back *b, const struct esdb_text *s
     q.from_version = low;
     q.to_version = high - 1;
     q.as_of = b->as_of;
-    return b->db && low < high && succeeds(b, es_cursor_open(b->db, &q, NULL, &c, &why), &why) ? c : NULL;
+    return b->db && low < high && es_probe(es_cursor_open(b->db, &q, NULL, &c, &why), &why, &b->failure) ? c : NULL;
 }
 
 /* ---- numbers that may be no times ---- */
@@ -193,8 +187,9 @@ static void extend(struct look_back *b, struct run *r, uint64_t floor) {
     esdb_cursor_close(c);
 
     struct es_time_trail archived;
+    struct esdb_error why = {0};
     if (r->is_whole && found == ES_LOGGED_NONE && b->find_archived &&
-        b->find_archived(b->archives, r->stream, r->low, &archived)) {
+        es_probe(b->find_archived(b->archives, r->stream, r->low, &archived, &why), &why, &b->failure)) {
         r->low = archived.low;
         r->logged_us = archived.logged_us;
     }
@@ -288,9 +283,12 @@ void es_look_back_judge_trail(const struct es_filter *f, const struct es_time_tr
 }
 
 void es_look_back_tell(const struct es_filter *f, const struct esdb_event *e, uint64_t low, uint64_t logged_us) {
-    struct run *r = find_run((struct look_back *)f->heir, e->stream_id);
+    struct look_back *b = (struct look_back *)f->heir;
+    struct run *r = find_run(b, e->stream_id);
     if (r)
         *r = (struct run){r->stream, low, e->version + 1, true, logged_us};
+    else
+        es_fail(&b->failure, -ENOMEM, "--log-time");
 }
 
 void es_look_back_use_archives(const struct es_filter *f, es_find_archived_trail *find, void *archives) {

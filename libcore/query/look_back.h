@@ -41,9 +41,9 @@ void es_look_back_judge_trail(const struct es_filter *f, const struct es_time_tr
 /* Call before the filter confirms a line without a time: tells it of that line's trail. */
 void es_look_back_tell(const struct es_filter *f, const struct esdb_event *e, uint64_t low, uint64_t logged_us);
 
-/* Finds the trail of the archived lines that end just before a version. False: it is unknown. */
-typedef bool es_find_archived_trail(void *archives, struct esdb_text stream, uint64_t version,
-                                    struct es_time_trail *out);
+/* Finds the trail of the archived lines that end just before a version. ESDB_END: it is unknown. */
+typedef int es_find_archived_trail(void *archives, struct esdb_text stream, uint64_t version, struct es_time_trail *out,
+                                   struct esdb_error *err);
 
 /* Lets the first lines in the store inherit from archived ones, until it is called with NULL. */
 void es_look_back_use_archives(const struct es_filter *f, es_find_archived_trail *find, void *archives);

@@ -1,5 +1,6 @@
 #include "libcore/retention/unfinished_erasures.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -77,10 +78,13 @@ static int survey_archive(const struct survey *s, const struct es_archive_search
     struct reading r = {.survey = s, .has_erased = is_closed};
     struct es_archive_manifest m = {0};
     enum es_archive_owner owner;
+    struct esdb_error why = {0};
     int rc = es_archive_erasures(index->a, entry, &r.erasures, err);
-    if (rc == 0 &&
-        es_archive_load_own(index->a, entry->key, is_closed ? NULL : look_at_event, &r, &m, &owner, NULL) == 0 &&
-        owner != ES_ARCHIVE_OF_OTHER_STORE && r.has_erased) {
+    const int loaded =
+        rc < 0 ? rc : es_archive_load_own(index->a, entry->key, is_closed ? NULL : look_at_event, &r, &m, &owner, &why);
+    if (loaded == -EIO || es_is_shortage(loaded)) /* the check of the archives reports lasting faults */
+        rc = es_pass_on(err, loaded, &why);
+    if (loaded == 0 && owner != ES_ARCHIVE_OF_OTHER_STORE && r.has_erased) {
         const bool stays = is_closed && owner != ES_ARCHIVE_OWN && s->kinds & ES_UNFINISHED_OTHER_HISTORY;
         s->fn(s->context, stays ? ES_UNFINISHED_OTHER_HISTORY : ES_UNFINISHED_ARCHIVE, entry->key);
     }

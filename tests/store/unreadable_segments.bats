@@ -13,11 +13,11 @@ setup() {
     }' | esdb-append -q --preserve --batch 20 log
 }
 
-# assert_right_or_fails OUTPUT COMMAND...: makes each of the first reads of each segment fail in turn.
+# assert_right_or_fails OUTPUT COMMAND...: makes each of the first reads of each segment fail in turn, and then all.
 assert_right_or_fails() {
     local segment nth answer
     for segment in "$(realpath store)"/log/*.log; do
-        for nth in 1 2 3; do
+        for nth in 1 2 3 1+; do
             answer=$(ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 \
                 strace -qq -A -o calls -P "$segment" -e "inject=pread64:error=EIO:when=$nth" "${@:2}") || continue
             assert_equal "$answer" "$1"
@@ -61,4 +61,25 @@ assert_right_or_fails() {
 
 @test "a search for a time passes over no segment because of an error" {
     assert_right_or_fails 1400 esdb-read --all --as-of @$((start + 1399)) -c
+}
+
+@test "an error does not let a store delete the archive of another history" {
+    mkdir cold
+    esdb-backup restore -q store sibling
+    rm -r store
+    esdb-backup restore -q sibling store
+    seq -f %080g 2000 | esdb-append -q --lines -t T --batch 20 later
+    seq -f %080g 2000 | esdb-append -q -S sibling --lines -t T --batch 20 later
+    esdb-scavenge -q -S sibling --archive="$PWD/cold" --before-version 1000 --no-require-snapshot later
+    assert_right_or_fails 'a refusal' esdb-archive delete --archive "$PWD/cold" later/0-999.archive
+    [ -e cold/later/0-999.archive ]
+}
+
+@test "a line does not lose its time because the archive before it cannot be read" {
+    printf '%b\n' '2024-03-01 10:00:00 a' '\tat b' '\tat c' | esdb-append -q --lines -t Line cut
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive cut
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 run -1 \
+        strace -fqq -o calls -P "$(realpath store)/archive/cut/0-0.archive" -e inject=read,pread64,mmap:error=EIO \
+        esdb-read cut --with-archive --versions 2.. --log-time .data --since 2024-01-01 -c
+    assert_output --regexp '(I/O|Input/output) error'
 }

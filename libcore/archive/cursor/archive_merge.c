@@ -292,7 +292,8 @@ static int sift(struct es_archive_merge *m, struct es_archived_stream *s, struct
         }
         if (x->rc == ESDB_ECORRUPT)
             es_archive_report_damage(a->listed.location, x->key, &x->why);
-        rc = es_pass_on(err, es_archive_find_owner(a->listed.location, x->key, x->rc, &x->manifest, owner), &x->why);
+        rc = es_pass_on(err, es_archive_find_owner(a->listed.location, x->key, x->rc, &x->manifest, owner, err),
+                        &x->why);
         if (rc == 0 && *owner != ES_ARCHIVE_OF_OTHER_STORE)
             *out = x;
         else
@@ -349,9 +350,10 @@ static int look_back(struct es_archive_merge *m, struct es_archived_stream *s, u
     return 0;
 }
 
-bool es_archive_merge_find_trail(void *merge, struct esdb_text stream, uint64_t version, struct es_time_trail *out) {
+int es_archive_merge_find_trail(void *merge, struct esdb_text stream, uint64_t version, struct es_time_trail *out,
+                                struct esdb_error *err) {
     struct es_archived_stream *s = find_stream(merge, stream);
-    return s && version > s->hidden.first_version && look_back(merge, s, version, out, NULL) == 0;
+    return s && version > s->hidden.first_version ? look_back(merge, s, version, out, err) : ESDB_END;
 }
 
 static void note_other_history(struct es_archive_merge *m, const char *name) {
@@ -395,7 +397,11 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
     r->events = x->kept;
     x->kept = (struct es_spooled){0};
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && m->sieve.q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) {
-        r->fork = es_archive_fork_find(m->sieve.db, &x->manifest);
+        const int found = es_archive_fork_find(m->sieve.db, &x->manifest, &r->fork, err);
+        if (found < 0) {
+            free_run(m, r);
+            return found;
+        }
         r->fork_position = es_archive_fork_position(&r->fork);
         r->name = x->name;
         x->name = NULL;
@@ -518,7 +524,10 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
     m->has_taken = true;
     const struct esdb_text prepared = {es_event_restore(record, out), r->head.prepared_len};
     *verdict = ES_VERDICT_NO;
-    if (r->name && !es_archive_fork_shares(m->sieve.db, &r->fork, out)) {
+    const int shared = r->name ? es_archive_fork_shares(m->sieve.db, &r->fork, out, err) : 1;
+    if (shared < 0)
+        return shared;
+    if (!shared) {
         es_archive_fork_note_other(&r->fork, out);
         if (r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
             r->omitted =
@@ -530,7 +539,7 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
     }
     if (*verdict != ES_VERDICT_NO)
         m->prepared = prepared;
-    return 0;
+    return es_look_back_result(m->filter, err);
 }
 
 static int finish(struct es_archive_merge *m, struct esdb_error *err) {

@@ -32,8 +32,9 @@ int es_archive_merge_next(void *merge, struct esdb_event *out, enum es_verdict *
 /* Returns a position that none of the remaining events precedes in the order of reading. False: none remains. */
 bool es_archive_merge_bound(const struct es_archive_merge *m, uint64_t *position);
 
-/* Implements es_find_archived_trail. If an archive cannot be read, the lines have no time, of which the filter warns. */
-bool es_archive_merge_find_trail(void *merge, struct esdb_text stream, uint64_t version, struct es_time_trail *out);
+/* Implements es_find_archived_trail. If an archive is damaged, the lines have no time, of which the filter warns. */
+int es_archive_merge_find_trail(void *merge, struct esdb_text stream, uint64_t version, struct es_time_trail *out,
+                                struct esdb_error *err);
 
 /* Returns what was prepared for the latest event, if that is `e`. */
 struct esdb_text es_archive_merge_prepared(const struct es_archive_merge *m, const struct esdb_event *e);

@@ -41,16 +41,19 @@ static int load_hidden(struct es_archived_stream *s, esdb *db, struct es_stream_
     return rc;
 }
 
-/* Returns the owner that the manifest claims. Damage counts as another store. The caller releases *m. */
-static enum es_archive_owner peek(const struct es_listed_archive *a, struct es_archive_manifest *m) {
+/* Returns the owner that the manifest claims. A damaged or missing archive counts as another store's; other errors are
+ * returned. The caller releases *m. */
+static int peek(const struct es_listed_archive *a, struct es_archive_manifest *m) {
     char key[FMT_ARCHIVE_KEY_ROOM];
-    if (es_archive_load_manifest(a->location, es_listed_archive_key(a, key), m, NULL) < 0)
-        return ES_ARCHIVE_OF_OTHER_STORE;
-    return es_archive_owner_by(a->location->db, m);
+    enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
+    int rc = es_archive_load_manifest(a->location, es_listed_archive_key(a, key), m, NULL);
+    if (rc == 0)
+        rc = es_archive_decide_owner(a->location->db, m, &owner, NULL);
+    return rc == 0 || rc == ESDB_ECORRUPT || rc == ESDB_ENOTFOUND ? (int)owner : rc;
 }
 
 /* The store's own archives follow each other in its own locations, and end where it has truncated. Only others are looked into. */
-static bool has_other_history(const struct es_archived_stream *s, uint64_t truncated_before) {
+static bool may_have_other_history(const struct es_archived_stream *s, uint64_t truncated_before) {
     bool found = false;
     uint64_t reached = 0; /* the version after those of the earlier archives */
     for (size_t i = 0; i < s->count && !found; i++) {
@@ -60,7 +63,8 @@ static bool has_other_history(const struct es_archived_stream *s, uint64_t trunc
         reached = MAX(reached, a->to + 1);
         if (!overlaps && a->to < truncated_before && es_archive_is_known(a->location))
             continue;
-        found = peek(a, &m) == ES_ARCHIVE_OF_OTHER_HISTORY;
+        const int owner = peek(a, &m);
+        found = owner < 0 || owner == ES_ARCHIVE_OF_OTHER_HISTORY;
         es_archive_manifest_release(&m);
     }
     return found;
@@ -69,8 +73,8 @@ static bool has_other_history(const struct es_archived_stream *s, uint64_t trunc
 static void cover_if_forks_later(const struct es_listed_archive *a, const struct es_archive_manifest *m,
                                  uint64_t position, struct es_coverage *c) {
     esdb *db = a->location->db;
-    const struct es_archive_fork fork = es_archive_fork_find(db, m);
-    if (es_archive_fork_position(&fork) > position)
+    struct es_archive_fork fork;
+    if (es_archive_fork_find(db, m, &fork, NULL) == 0 && es_archive_fork_position(&fork) > position)
         (void)es_archive_fork_cover(db, &fork, a->stream, (struct es_version_range){a->from, a->to}, c, NULL);
 }
 
@@ -80,7 +84,7 @@ void es_archived_stream_cover_own(const struct es_archived_stream *s, struct es_
         struct es_archive_manifest m;
         if (a->is_gone || a->listed.to < range.from || a->listed.from > range.to)
             continue;
-        const enum es_archive_owner owner = peek(&a->listed, &m);
+        const int owner = peek(&a->listed, &m);
         if (owner == ES_ARCHIVE_OWN)
             es_coverage_put(c, s->hidden.origin, a->listed.from, a->listed.to);
         else if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
@@ -101,7 +105,7 @@ int es_archived_stream_init(struct es_archived_stream *s, esdb *db, struct esdb_
         return rc;
     /* Landmarks say nothing about the events of another history, which only ESDB_AS_SHOWN leaves out. */
     s->is_unbounded = !(s->q->flags & ESDB_ON_DEMAND) ||
-                      (!(s->q->flags & ESDB_AS_SHOWN) && has_other_history(s, now.truncated_before));
+                      (!(s->q->flags & ESDB_AS_SHOWN) && may_have_other_history(s, now.truncated_before));
     s->wanted = (struct es_version_range){s->q->from_version, s->q->to_version};
     if (!s->is_unbounded)
         s->wanted.from = MAX(s->wanted.from, s->hidden.first_version);
