@@ -17,6 +17,11 @@ limited() (
     taskset -c "$(awk -F '[\t,-]' '/^Cpus_allowed_list/ { print $2 }' /proc/self/status)" "$@"
 )
 
+use_copy() {
+    cp -a "$LARGE" changed
+    LARGE=$PWD/changed
+}
+
 same_under_limit() {
     echo "$*"
     ESDB_STORE=$LARGE "$@" >expected
@@ -70,4 +75,35 @@ same_everywhere() {
     limited esdb-scavenge -S "$LARGE" --dry-run
     limited esdb-backup -S "$LARGE" copy
     limited esdb-diff "$LARGE" copy
+}
+
+@test "snapshots, schemas and links work on many compressed segments by address and with limited memory" {
+    use_copy
+    echo '{}' | limited esdb-snapshot save -S "$LARGE" --version 100 thin
+    limited esdb-schema register -S "$LARGE" Counted --version 1
+    limited esdb-link create -S "$LARGE" copies thin
+    limited esdb-link run -S "$LARGE" --once
+    start_server -S "$LARGE"
+    same_everywhere esdb-snapshot load thin
+    same_everywhere esdb-schema test Counted
+    same_everywhere esdb-read --link copies
+    assert_equal "$(jq .data.n expected)" "$(seq 130)"
+}
+
+@test "many compressed segments are examined, dumped and archived with limited memory" {
+    use_copy
+    limited esdb-doctor -q "$LARGE"
+    limited esdb-dump -S "$LARGE" >/dev/null
+    limited esdb-scavenge -q -S "$LARGE" --archive --before-version 2 --no-require-snapshot thin
+    same_under_limit esdb-archive read thin
+    same_under_limit esdb-read thin --with-archive
+    assert_equal "$(jq .data.n expected)" "$(seq 130)"
+}
+
+@test "SQL reads many compressed segments with limited memory" {
+    needs_built esdb.so
+    if is_variant && [[ ${CC:-} == *clang* ]]; then skip "clang's sanitizers cannot be loaded into sqlite3"; fi
+    same_under_limit "$REPO/tests/sql/with-extension" "${SQLITE3:-sqlite3}" -batch -init /dev/null :memory: '.load esdb' \
+        "SELECT data ->> 'n' FROM esdb_events('$LARGE') WHERE stream_id = 'thin'"
+    seq 130 | cmp - expected
 }
