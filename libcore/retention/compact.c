@@ -217,12 +217,21 @@ static int note_problem(struct es_compaction *c, int rc, const struct esdb_error
     return 0;
 }
 
-/* Forgets a segment that was rewritten. Where memory is short, writes its index now: a look-up would have to build it in
- * memory, which needs twice as much. */
+static bool is_large(esdb *db, uint64_t name) {
+    enum { LARGE = 4 << 20 };
+    struct es_segment *seg;
+    const uint64_t size = es_segment_open(db, name, &seg, NULL) == 0 ? seg->size : 0;
+    es_segment_drop(db, name);
+    return size >= LARGE;
+}
+
+/* Forgets a segment that was rewritten. Until it has a new index, every reader builds one in memory, also after this process is
+ * killed. So the index is written now, unless that costs a reader little: a small segment may yet be merged. */
 static int leave_rewritten(struct es_compaction *c, uint64_t name, struct esdb_error *err) {
     uint64_t rewritten_us;
     es_segment_drop(c->db, name);
-    if (!es_memory_is_short() || renew_index(c, name, &rewritten_us, NULL) != -ENOMEM || c->forgets)
+    const bool is_urgent = es_memory_is_short() || is_large(c->db, name);
+    if (!is_urgent || renew_index(c, name, &rewritten_us, NULL) != -ENOMEM || c->forgets)
         return 0;
     release_tombstones(c);
     (void)renew_index(c, name, &rewritten_us, NULL);

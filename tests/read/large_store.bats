@@ -107,3 +107,15 @@ same_everywhere() {
         "SELECT data ->> 'n' FROM esdb_events('$LARGE') WHERE stream_id = 'thin'"
     seq 130 | cmp - expected
 }
+
+@test "a scavenge indexes each large segment before it rewrites the next" {
+    new_store other --segment-size 6M
+    for _ in 1 2 3; do
+        events 2 old | esdb-append -q
+        seq -f %08000g 800 | esdb-append -q --lines -t Line --batch 50 log
+    done
+    esdb-scavenge -q
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -qq -o calls -e trace=/rename \
+        esdb-scavenge -q --no-require-snapshot --keep 1 old
+    assert_regex "$(grep -oE '\.(log|idx)"' calls | tr -d '"\n')" '(\.log\.idx){3}'
+}
