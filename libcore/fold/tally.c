@@ -572,8 +572,8 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
     char digits[ES_NUMBER_ROOM];
     struct esdb_text rest = *lines, number = {digits, (size_t)(es_number_print(digits, position) - digits)};
     const char *end = lines->len > 0 ? memchr(lines->at, '\n', lines->len) : NULL;
-    if (!end || !fmt_text_skip(&rest, "{\"position\":") || rest.len <= number.len ||
-        memcmp(rest.at, number.at, number.len) != 0 || rest.at[number.len] != ',')
+    if (!end || !fmt_text_skip(&rest, "[") || rest.len <= number.len || memcmp(rest.at, number.at, number.len) != 0 ||
+        rest.at[number.len] != ',')
         return false;
     *out = (struct esdb_text){lines->at, (size_t)(end - lines->at)};
     *lines = (struct esdb_text){end + 1, lines->len - out->len - 1};
@@ -582,19 +582,19 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
 
 static int count_result(esdb_tally *t, const struct es_tally_values *v, struct esdb_text inputs, struct esdb_text keys,
                         struct esdb_text line, struct esdb_error *err) {
-    struct esdb_text key = es_tally_next_key(&keys).bytes, objects = {0}, object;
+    struct esdb_text key = es_tally_next_key(&keys).bytes, elements = {0}, element;
     struct fmt_json_walk w;
     es_buffer_clear(&t->inputs);
     if (es_buffer_add_text(&t->inputs, inputs) < 0)
         return es_fail(err, -ENOMEM, "tally");
-    int rc = es_tally_read_result(&t->plan, v, line, &t->inputs, &objects, err);
+    int rc = es_tally_read_result(&t->plan, v, line, &t->inputs, &elements, err);
     if (rc < 0)
         return rc;
-    for (fmt_json_walk_init(&w, objects); rc == 0 && fmt_json_element(&w, &object);) {
-        if (*object.at != '{')
+    for (fmt_json_walk_init(&w, elements); rc == 0 && fmt_json_element(&w, &element);) {
+        if (t->plan.key_expressions != 1 && *element.at != '{')
             return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
         es_buffer_clear(&t->current);
-        if (es_tally_complete_key(&t->plan, key, object, &t->current) < 0)
+        if (es_tally_complete_key(&t->plan, key, element, &t->current) < 0)
             return es_fail(err, -ENOMEM, "tally");
         rc = count_values(t, v, es_buffer_text(&t->inputs), es_buffer_text(&t->current), err);
     }

@@ -226,33 +226,47 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
 
 /* Collects all outputs before anything else runs, because in jq 1.6 a ? also catches the errors of what consumes them. Each
  * expression has a line of its own, because it may end in a comment, and because jq's errors quote the line. */
-static void put_collected(struct es_buffer *b, char letter, size_t i, struct esdb_text expression) {
-    es_buffer_printf(b, ",%c%zu:[(\n%.*s\n)]", letter, i, (int)expression.len, expression.at);
+static void put_collected(struct es_buffer *b, struct esdb_text expression) {
+    es_buffer_printf(b, "[(\n%.*s\n)]", (int)expression.len, expression.at);
 }
 
-/* The program outputs one line for an event. That has an object for each combination of the values of the keys, and an array
- * for each statistic that is an expression:
- *     {"position":7,"keys":[{"k0":"a"},{"k0":"b"}],"values":[[12]]} */
+/* The combinations can be countless, so they are made by jq, which limits time and output. */
+static void put_combinations(const struct es_tally_plan *t, const struct esdb_text *keys, struct es_buffer *b) {
+    es_buffer_add_string(b, "({");
+    for (size_t i = 0; i < t->key_expressions; i++) {
+        es_buffer_printf(b, "%sk%zu:", i > 0 ? "," : "", i);
+        put_collected(b, keys[i]);
+    }
+    es_buffer_add_string(b, "}|[{");
+    for (size_t i = 0; i < t->key_expressions; i++)
+        es_buffer_printf(b, "%sk%zu:.k%zu[]", i > 0 ? "," : "", i, i);
+    es_buffer_add_string(b, "}])");
+}
+
+/* The program outputs one line for an event: its position, its keys, and the values of each statistic that is an expression.
+ * Unless exactly one part of the key is an expression, there is an object for each combination of their values:
+ *     [7,["a","b"],[12]]
+ *     [7,[{"k0":"a","k1":1},{"k0":"b","k1":1}],[12]] */
 static int write_jq_program(struct es_tally_plan *t) {
     struct es_buffer *b = &t->jq_program;
-    size_t keys = 0, values = 0;
-    es_buffer_add_string(b, "{position:.position");
+    struct esdb_text keys[ES_TALLY_PARTS_MAX] = {0};
+    size_t values = 0;
     for (size_t i = 0; i < t->parts; i++)
         if (t->part[i].kind == ES_PART_EXPRESSION)
-            put_collected(b, 'k', i, t->part[i].text);
+            keys[t->key_expressions++] = t->part[i].text;
+    es_buffer_add_string(b, "[.position,");
+    if (t->key_expressions == 1)
+        put_collected(b, keys[0]);
+    else
+        put_combinations(t, keys, b);
     for (size_t i = 0; i < t->statistics; i++)
-        if (t->statistic[i].is_expression)
-            put_collected(b, 'v', i, t->statistic[i].text);
-    es_buffer_add_string(b, "}|{position:.position,keys:[{");
-    for (size_t i = 0; i < t->parts; i++)
-        if (t->part[i].kind == ES_PART_EXPRESSION)
-            es_buffer_printf(b, "%sk%zu:.k%zu[]", keys++ > 0 ? "," : "", i, i);
-    es_buffer_add_string(b, "}],values:[");
-    for (size_t i = 0; i < t->statistics; i++)
-        if (t->statistic[i].is_expression)
-            es_buffer_printf(b, "%s.v%zu", values++ > 0 ? "," : "", i);
-    es_buffer_add(b, "]}", sizeof "]}");
-    if (keys + values == 0 && !b->failed)
+        if (t->statistic[i].is_expression) {
+            es_buffer_add_string(b, ",");
+            put_collected(b, t->statistic[i].text);
+            values++;
+        }
+    es_buffer_add(b, "]", sizeof "]");
+    if (t->key_expressions + values == 0 && !b->failed)
         es_buffer_clear(b);
     return es_buffer_check(b);
 }

@@ -45,6 +45,7 @@ struct es_tally_plan {
     struct es_tally_part part[ES_TALLY_PARTS_MAX];
     struct es_tally_statistic statistic[ES_TALLY_STATISTICS_MAX];
     size_t parts, statistics;
+    size_t key_expressions;       /* how many of the parts are expressions */
     struct es_log_time *log_time; /* borrowed; NULL: periods use epoch_us */
     bool allows_jq;
     bool is_native;                  /* every expression has a native form */

@@ -424,17 +424,19 @@ int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, con
 
 /* ---- results of jq ---- */
 
-int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text object,
+int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text element,
                           struct es_buffer *out) {
     const unsigned char *at = (const unsigned char *)key.at;
     size_t begin = begin_key(out);
-    struct fmt_json_walk w;
+    struct fmt_json_walk w = {0};
     int rc = 0;
-    fmt_json_walk_init(&w, object);
+    if (t->key_expressions > 1)
+        fmt_json_walk_init(&w, element);
     for (size_t i = 0; rc == 0 && i < t->parts; i++) {
         char kind;
-        struct esdb_text name, value, part = es_tally_next_part(&at, &kind);
-        if (t->part[i].kind == ES_PART_EXPRESSION && fmt_json_next_member(&w, &name, &value))
+        struct esdb_text name, value = element, part = es_tally_next_part(&at, &kind);
+        if (t->part[i].kind == ES_PART_EXPRESSION &&
+            (t->key_expressions == 1 || fmt_json_next_member(&w, &name, &value)))
             rc = put_json(out, value);
         else
             rc = put_part(out, kind, part.at, part.len);
@@ -470,27 +472,24 @@ static int put_outputs(const struct es_tally_plan *t, size_t i, const struct es_
 }
 
 int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,
-                         struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err) {
-    struct esdb_text keys = {0}, values = {0}, name, json;
+                         struct es_buffer *inputs, struct esdb_text *elements, struct esdb_error *err) {
+    struct esdb_text position, keys, json;
     struct fmt_json_walk w;
-    for (fmt_json_walk_init(&w, line); fmt_json_next_member(&w, &name, &json);)
-        if (fmt_text_is(name, "\"keys\""))
-            keys = json;
-        else if (fmt_text_is(name, "\"values\""))
-            values = json;
-    if (!keys.at || !values.at || *keys.at != '[' || *values.at != '[')
+    fmt_json_walk_init(&w, line);
+    if (!fmt_json_element(&w, &position) || !fmt_json_element(&w, &keys) || *keys.at != '[')
         return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
-    const size_t key_count = fmt_json_count(keys);
-    fmt_json_walk_init(&w, values);
-    for (size_t i = 0; key_count > 0 && i < t->statistics; i++) {
+    const size_t key_count = t->statistics > 0 ? fmt_json_count(keys) : 0;
+    for (size_t i = 0; i < t->statistics; i++) {
         if (!t->statistic[i].is_expression)
             continue;
         if (!fmt_json_element(&w, &json) || *json.at != '[')
             return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
-        int rc = put_outputs(t, i, v, json, key_count > 1, inputs, err);
+        int rc = key_count > 0 ? put_outputs(t, i, v, json, key_count > 1, inputs, err) : 0;
         if (rc < 0)
             return rc;
     }
-    *objects = keys;
+    if (fmt_json_element(&w, &json))
+        return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
+    *elements = keys;
     return 0;
 }

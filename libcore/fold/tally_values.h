@@ -53,16 +53,16 @@ int es_tally_evaluate(struct es_tally_plan *t, struct es_tally_cache *cache, con
 
 #define ES_TALLY_UNMATCHED "the brackets of an expression do not match"
 
-/* Reads the line for the event with these values: adds to `inputs`, and finds the array that has an object for each key.
+/* Reads the line for the event with these values: adds to `inputs`, and finds the array that has an element for each key.
  * ESDB_EINVALID, -ENOMEM. */
 int es_tally_read_result(const struct es_tally_plan *t, const struct es_tally_values *v, struct esdb_text line,
-                         struct es_buffer *inputs, struct esdb_text *objects, struct esdb_error *err);
+                         struct es_buffer *inputs, struct esdb_text *elements, struct esdb_error *err);
 
 /* Fails with ESDB_EINVALID for the event at a position. */
 int es_tally_fail_at(uint64_t position, const char *why, struct esdb_error *err);
 
-/* Adds to `out` a key that needed jq, completed with such an object. -ENOMEM. */
-int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text object,
+/* Adds to `out` a key that needed jq, completed with such an element. -ENOMEM. */
+int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, struct esdb_text element,
                           struct es_buffer *out);
 
 #endif
