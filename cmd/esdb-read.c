@@ -111,7 +111,8 @@ struct answer {
     esdb_archive *archive; /* NULL: none */
     esdb_tally *tally;     /* --count-by and statistics; owned */
     struct cmd_progress progress;
-    uint64_t end; /* of the store, for the progress; 0: none is shown */
+    uint64_t end;          /* of the store, for the progress; 0: none is shown */
+    uint64_t progress_due; /* at this count */
     bool explains, explains_in_json;
     unsigned threads; /* 0: the default */
     uint64_t count, last_position, begin_us;
@@ -255,6 +256,7 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
     uint64_t position;
     struct stat st;
 
+    a->progress_due = a->count + PROGRESS_EVENTS;
     if (a->count > 0 && !is_silent(a) && (fstat(STDOUT_FILENO, &st) != 0 || !S_ISREG(st.st_mode)))
         return;
     if (!merged || !es_archive_cursor_position(merged, &position))
@@ -262,7 +264,7 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
-static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_archive_cursor *merged,
+static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_cursor *merged,
                       const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text prepared = merged ? es_archive_cursor_prepared(merged, e) : (struct esdb_text){0};
 
@@ -276,8 +278,11 @@ static int take_event(struct answer *a, const esdb_cursor *stored, const esdb_ar
     }
     if (a->tally && a->count == 1)
         cmd_hint_at_text_data(e);
-    if (a->tally)
-        return cmd_count_by_add(a->tally, e, prepared, err);
+    if (a->tally) {
+        int rc = cmd_count_by_add(a->tally, e, prepared, err);
+
+        return rc == 0 && !merged ? es_cursor_count_ahead(stored, e, a->tally, &a->count, err) : rc;
+    }
     if (a->ranks_events)
         return cmd_top_events_add(e, err);
     if (prepared.len > 0 && !a->transform.jq)
@@ -387,7 +392,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
         if (rc == ESDB_END || out->failed)
             break;
-        if (rc >= 0 && (rc == ESDB_PAUSED || a->count % PROGRESS_EVENTS == 0))
+        if (rc >= 0 && (rc == ESDB_PAUSED || a->count >= a->progress_due))
             show_progress(a, q, stored, merged);
         if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, merged, &e, &err)) == 0))
             continue;

@@ -13,6 +13,7 @@
 #include "libcore/base/rfc3339.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
+#include "libcore/fold/tally_ahead.h"
 #include "libcore/fold/tally_values.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
@@ -276,7 +277,7 @@ static int count_values(esdb_tally *t, const struct es_tally_values *v, struct e
             rc = take_inputs(t, &t->group[n], v->position, inputs, err);
         if (rc < 0)
             return rc;
-        t->group[n].count++;
+        t->group[n].count += v->events;
     }
     return 0;
 }
@@ -292,18 +293,42 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
     return es_tally_add_prepared(t, e, (struct esdb_text){0}, err);
 }
 
-/* An event with a failure or a doubt is left to the reader's thread, which knows whether it counts. */
-static void prepare(const void *plan, void *state, const struct esdb_event *e, struct es_buffer *out) {
-    struct es_tally_cache *cache = state;
-    const size_t begin = out->len;
-    cache->mixed_types.is_found = false;
-    es_tally_evaluate((struct es_tally_plan *)plan, cache, e, out, NULL);
-    if (cache->mixed_types.is_found)
-        out->len = begin;
-}
+/* ---- summaries ---- */
 
 struct es_preparer es_tally_preparer(const esdb_tally *t) {
-    return (struct es_preparer){prepare, &t->plan, sizeof t->cache};
+    return es_tally_ahead(&t->plan);
+}
+
+bool es_tally_has_statistics(const esdb_tally *t) {
+    return t->plan.statistics > 0;
+}
+
+/* Order matters to statistics, to the first event of a group, and to the warning about paddings. */
+static bool only_raises_counts(const esdb_tally *t, struct esdb_text summary) {
+    while (summary.len > 0) {
+        struct esdb_text inputs, keys;
+        const struct es_tally_values v = es_tally_next_values(&summary, &inputs, &keys);
+        if (!es_tally_values_are_plain(&v))
+            return false;
+        for (uint32_t n; keys.len > 0;)
+            if (!has_group(t, es_tally_next_key(&keys), &n))
+                return false;
+    }
+    return t->paddings.len == 0;
+}
+
+bool es_tally_accepts_summary(const esdb_tally *t, struct esdb_text summary, bool is_next) {
+    return t->count > 0 && t->deferred.len == 0 && (is_next || only_raises_counts(t, summary));
+}
+
+int es_tally_add_summary(esdb_tally *t, struct esdb_text summary, struct esdb_error *err) {
+    int rc = 0;
+    while (rc == 0 && summary.len > 0) {
+        struct esdb_text inputs, keys;
+        const struct es_tally_values v = es_tally_next_values(&summary, &inputs, &keys);
+        rc = count_values(t, &v, inputs, keys, err);
+    }
+    return rc;
 }
 
 /* ---- results ---- */

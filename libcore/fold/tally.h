@@ -75,4 +75,13 @@ bool es_tally_has_deferred_enough(const esdb_tally *t);
 /* Counts the deferred events, given the program's output for all that needed it. Those without output are left out. */
 int es_tally_add_deferred(esdb_tally *t, struct esdb_text lines, struct esdb_error *err);
 
+/* ---- summaries of many events, which the tally's preparer makes ---- */
+
+bool es_tally_has_statistics(const esdb_tally *t);
+
+/* Returns whether counting a summary now has the same effect as counting each of its events in its turn. `is_next`: no other event
+ * comes before any of them. */
+bool es_tally_accepts_summary(const esdb_tally *t, struct esdb_text summary, bool is_next);
+int es_tally_add_summary(esdb_tally *t, struct esdb_text summary, struct esdb_error *err);
+
 #endif

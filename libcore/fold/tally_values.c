@@ -15,32 +15,7 @@
 
 #define NATIVE_KEYS_MAX (8u << 10) /* bytes for one event; more are left to jq, which limits time and output */
 
-/* Precedes the bytes of a key. */
-struct key_header {
-    uint32_t len, hash;
-};
-
 /* ---- reading values ---- */
-
-static struct esdb_text take_bytes(struct esdb_text *rest, size_t len) {
-    assert(len <= rest->len);
-    *rest = (struct esdb_text){rest->at + len, rest->len - len};
-    return (struct esdb_text){rest->at - len, len};
-}
-
-struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *inputs, struct esdb_text *keys) {
-    struct es_tally_values v;
-    memcpy(&v, take_bytes(rest, sizeof v).at, sizeof v);
-    *inputs = take_bytes(rest, v.inputs_len);
-    *keys = take_bytes(rest, v.keys_len);
-    return v;
-}
-
-struct es_tally_key es_tally_next_key(struct esdb_text *rest) {
-    struct key_header h;
-    memcpy(&h, take_bytes(rest, sizeof h).at, sizeof h);
-    return (struct es_tally_key){take_bytes(rest, h.len), h.hash};
-}
 
 struct esdb_text es_tally_next_part(const unsigned char **at, char *kind) {
     uint32_t len;
@@ -166,14 +141,14 @@ static int put_json(struct es_buffer *key, struct esdb_text json) {
 /* Leaves room for a header, and returns its offset. A failure shows when the key is ended. */
 static size_t begin_key(struct es_buffer *out) {
     size_t begin = out->len;
-    es_buffer_add(out, &(struct key_header){0}, sizeof(struct key_header));
+    es_buffer_add(out, &(struct es_tally_key_header){0}, sizeof(struct es_tally_key_header));
     return begin;
 }
 
 static int end_key(struct es_buffer *out, size_t begin) {
     if (es_buffer_check(out) < 0)
         return -ENOMEM;
-    struct key_header h = {.len = (uint32_t)(out->len - begin - sizeof h)};
+    struct es_tally_key_header h = {.len = (uint32_t)(out->len - begin - sizeof h)};
     h.hash = (uint32_t)fmt_checksum(out->at + begin + sizeof h, h.len);
     memcpy(out->at + begin, &h, sizeof h);
     return 0;
@@ -309,7 +284,7 @@ struct evaluation {
 static struct esdb_text take_line(struct esdb_text *lines) {
     const char *end = memchr(lines->at, '\n', lines->len);
     assert(end);
-    struct esdb_text line = take_bytes(lines, (size_t)(end - lines->at) + 1);
+    struct esdb_text line = es_tally_take_bytes(lines, (size_t)(end - lines->at) + 1);
     return (struct esdb_text){line.at, line.len - 1};
 }
 
@@ -384,7 +359,7 @@ __attribute__((noinline)) static bool evaluate_natively(struct evaluation *v) {
 
 static int put_values(struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
                       struct es_buffer *out, struct esdb_error *err) {
-    struct es_tally_values values = {.position = e->position, .is_parsed = es_event_is_parsed(e)};
+    struct es_tally_values values = {.position = e->position, .events = 1, .is_parsed = es_event_is_parsed(e)};
     size_t begin = out->len;
     es_buffer_add(out, &values, sizeof values);
     if (values.is_parsed)

@@ -2,6 +2,8 @@
 #ifndef ES_FOLD_TALLY_VALUES_H
 #define ES_FOLD_TALLY_VALUES_H
 
+#include <assert.h>
+
 #include "libcore/base/decimal.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/fold/tally_plan.h"
@@ -16,10 +18,17 @@
 struct es_tally_values {
     uint64_t position;
     uint32_t inputs_len, keys_len;        /* bytes */
+    uint32_t events;                      /* that have these values: 1, except in a summary */
     uint8_t paddings[ES_TALLY_PARTS_MAX]; /* of the parts of its keys */
     bool is_parsed;
     bool needs_jq; /* the expressions are still to be evaluated; they have no inputs, and are empty in the only key */
 };
+
+/* Returns whether there is nothing but keys. */
+static inline bool es_tally_values_are_plain(const struct es_tally_values *v) {
+    static const uint8_t none[ES_TALLY_PARTS_MAX];
+    return v->inputs_len == 0 && memcmp(v->paddings, none, sizeof none) == 0;
+}
 
 /* A key has, for each part, a u32 length, 's' (text) or 'j' (JSON), and so many bytes. */
 struct es_tally_key {
@@ -27,9 +36,32 @@ struct es_tally_key {
     uint32_t hash;
 };
 
+/* Precedes the bytes of a key. */
+struct es_tally_key_header {
+    uint32_t len, hash;
+};
+
+static inline struct esdb_text es_tally_take_bytes(struct esdb_text *rest, size_t len) {
+    assert(len <= rest->len);
+    *rest = (struct esdb_text){rest->at + len, rest->len - len};
+    return (struct esdb_text){rest->at - len, len};
+}
+
 /* These take the first of several from `rest`, which must have one. */
-struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *inputs, struct esdb_text *keys);
-struct es_tally_key es_tally_next_key(struct esdb_text *rest);
+static inline struct es_tally_values es_tally_next_values(struct esdb_text *rest, struct esdb_text *inputs,
+                                                          struct esdb_text *keys) {
+    struct es_tally_values v;
+    memcpy(&v, es_tally_take_bytes(rest, sizeof v).at, sizeof v);
+    *inputs = es_tally_take_bytes(rest, v.inputs_len);
+    *keys = es_tally_take_bytes(rest, v.keys_len);
+    return v;
+}
+
+static inline struct es_tally_key es_tally_next_key(struct esdb_text *rest) {
+    struct es_tally_key_header h;
+    memcpy(&h, es_tally_take_bytes(rest, sizeof h).at, sizeof h);
+    return (struct es_tally_key){es_tally_take_bytes(rest, h.len), h.hash};
+}
 
 /* Takes the part of a key at *at. */
 struct esdb_text es_tally_next_part(const unsigned char **at, char *kind);

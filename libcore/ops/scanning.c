@@ -45,7 +45,7 @@ static struct es_preparer preparer_for(enum es_scan_purpose purpose, const void 
     if (purpose == ES_SCAN_CUSTOM)
         return *(const struct es_preparer *)subject;
     if (purpose == ES_SCAN_JQ)
-        return (struct es_preparer){prepare_jq, subject, ES_JQ_ROOM};
+        return (struct es_preparer){.prepare = prepare_jq, .context = subject, .state_size = ES_JQ_ROOM};
     return (struct es_preparer){.prepare = purpose == ES_SCAN_JSON ? prepare_json : NULL};
 }
 
@@ -69,6 +69,8 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
         return;
     if (!c->stored)
         sieve.preparer = preparer_for(purpose, subject);
+    if (purpose == ES_SCAN_TALLY && es_cursor_interleaves(c) && es_tally_has_statistics(subject))
+        sieve.preparer.summarize = NULL; /* the tally would accept none */
     if (is_merge)
         reader->merge.paths.ahead = es_stream_ahead_new(&sieve, threads, reader->merge.room, ES_READ_AHEAD_AFTER);
     else
@@ -87,4 +89,14 @@ void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enu
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {
     const struct es_kept *kept = es_cursor_kept(c);
     return kept && kept->position == e->position ? kept->prepared : (struct esdb_text){0};
+}
+
+int es_cursor_count_ahead(esdb_cursor *c, const struct esdb_event *e, esdb_tally *t, uint64_t *count,
+                          struct esdb_error *err) {
+    struct es_summary *s = es_cursor_summary(c, e);
+    if (!s || !es_tally_accepts_summary(t, s->text, !es_cursor_interleaves(c)))
+        return 0;
+    es_cursor_take_summary(c, s);
+    *count += s->count;
+    return es_tally_add_summary(t, s->text, err);
 }

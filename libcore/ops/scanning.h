@@ -30,4 +30,9 @@ void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enu
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
 
+/* Call after counting the event that the cursor has just returned. If threads have summarized the next ones, this may count them too,
+ * in which case the cursor skips them, and *count grows by their number. Fails like esdb_tally_add(). */
+int es_cursor_count_ahead(esdb_cursor *c, const struct esdb_event *e, esdb_tally *t, uint64_t *count,
+                          struct esdb_error *err);
+
 #endif

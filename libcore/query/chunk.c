@@ -10,8 +10,9 @@
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/os/calls.h"
 
-#define USUAL (512u << 10) /* small frames are gathered up to this size, which stays in the processor's cache */
-#define LARGEST (4u << 20) /* larger frames are left to the scan, so that memory does not grow with them */
+#define USUAL (512u << 10)       /* small frames are gathered up to this size, which stays in the processor's cache */
+#define LARGEST (4u << 20)       /* larger frames are left to the scan, so that memory does not grow with them */
+#define SUMMARY_MAX (128u << 10) /* bytes that a summary may add to a chunk */
 #define PAGE 4096u
 #define PAGE_MAX (64u << 10)  /* a multiple of the size of a page on every system */
 #define MAPPED_MAX (4 * PAGE) /* for longer runs of events, a copy is worth its system call */
@@ -20,6 +21,14 @@
 
 static_assert(ES_LITERAL_PADDING <= PAGE && ES_LITERAL_PADDING <= FMT_FRAME_HEADER_SIZE + FMT_EVENT_HEADER_SIZE,
               "a search may read beyond the events");
+
+/* Begins es_chunk.kept, unless that is empty. The records follow, and then the text of the summary. */
+struct contents {
+    struct es_summary summary;
+    size_t first_summarized, last_summarized; /* offsets of records */
+    uint32_t summarized;                      /* events, including the skipped ones */
+    size_t end;                               /* of the records */
+};
 
 /* In es_chunk.kept; followed by the event, by its parsed data, and by what was prepared. */
 struct __attribute__((packed)) record {
@@ -35,6 +44,7 @@ void es_chunk_reader_release(struct es_chunk_reader *r) {
     es_munmap(r->memory, ROOM);
     es_block_memory_free(r->blocks);
     free(r->state);
+    es_buffer_release(&r->summary);
     es_parsed_release(&r->parsed);
     es_searcher_release(&r->searcher);
 }
@@ -100,7 +110,7 @@ size_t es_chunk_bound(struct es_chunk_reader *r, const struct es_chunk_source *s
 static struct record *next_undecided(struct es_buffer *kept, size_t *at, struct esdb_event *shown) {
     struct fmt_event e;
     struct es_kept k;
-    for (size_t begin = *at; es_chunk_next(kept, at, &e, &k); begin = *at)
+    for (size_t begin = MAX(*at, sizeof(struct contents)); es_chunk_next(kept, at, &e, &k); begin = *at)
         if (k.verdict == ES_VERDICT_ASK) {
             es_event_show(&e, k.position, shown);
             es_parsed_show(k.parsed, shown);
@@ -115,7 +125,7 @@ static void search_kept(struct es_searcher *s, const struct es_filter *f, struct
     struct esdb_event e;
     struct record *record;
     uint32_t count = 0;
-    if (!f->searches || f->asks_always || s->has_given_up || kept->failed)
+    if (!f->searches || f->asks_always || s->has_given_up)
         return;
     for (size_t at = 0; next_undecided(kept, &at, &e); count++)
         es_jq_search_put(&s->lines, &e);
@@ -140,17 +150,24 @@ struct sifting {
     uint32_t skipped;          /* since the last event that was kept */
     const unsigned char *last; /* the newest of them */
     uint64_t last_position;
+    struct contents contents;
+    struct es_buffer *summary;
+    bool is_summarizing;
+    uint32_t passed;              /* events from the beginning of the summary up to the last one that was kept */
+    bool is_one_stream;           /* is known beforehand */
+    size_t stream_at, stream_len; /* the name of the first event's stream, in `kept` */
 };
 
 static const struct es_parsed unparsed;
 
-static void keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict,
-                 const struct es_parsed *parsed) {
+/* Returns the length of what was prepared, with which `kept` now ends. */
+static size_t keep(struct sifting *s, const unsigned char *at, const struct esdb_event *shown, enum es_verdict verdict,
+                   const struct es_parsed *parsed) {
     const struct es_preparer *preparer = &s->sieve->preparer;
     size_t len = fmt_event_len(at), begin = s->kept->len;
     s->kept->failed |= parsed->data.failed;
     if (es_buffer_reserve(s->kept, sizeof(struct record) + len + parsed->data.len) < 0)
-        return;
+        return 0;
     memcpy(s->kept->at + begin + sizeof(struct record), at, len);
     s->kept->len += sizeof(struct record) + len;
     es_buffer_add_text(s->kept, es_buffer_text(&parsed->data));
@@ -160,7 +177,38 @@ static void keep(struct sifting *s, const unsigned char *at, const struct esdb_e
     *(struct record *)(s->kept->at + begin) = (struct record){
         shown->position, es_logged_us(shown), s->skipped, (uint32_t)parsed->data.len, (uint32_t)(s->kept->len - end),
         verdict,         parsed->is_unmatched};
+    s->passed += s->skipped + 1;
     s->skipped = 0;
+    return s->kept->len - end;
+}
+
+/* Keeps an event that passes. It also joins the summary, or else ends that. */
+static void keep_summarized(struct sifting *s, const unsigned char *at, const struct esdb_event *e) {
+    struct es_summary *sum = &s->contents.summary;
+    const size_t begin = s->kept->len, len = keep(s, at, e, ES_VERDICT_YES, s->parsed);
+    if (s->contents.first_summarized == 0) {
+        s->contents.first_summarized = s->kept->len;
+        s->stream_at = begin + sizeof(struct record) + (size_t)(e->stream_id.at - (const char *)at);
+        s->stream_len = e->stream_id.len;
+        s->passed = 0;
+        return;
+    }
+    s->is_summarizing = len > 0 && !s->kept->failed && s->summary->len + len <= SUMMARY_MAX &&
+                        s->sieve->preparer.summarize(
+                            s->state, (struct esdb_text){s->kept->chars + s->kept->len - len, len}, s->summary);
+    if (!s->is_summarizing)
+        return;
+    s->contents.last_summarized = begin;
+    s->contents.summarized = s->passed;
+    sum->count++;
+    sum->last_position = e->position;
+    sum->version_min = MIN(sum->version_min, e->version);
+    sum->version_max = MAX(sum->version_max, e->version);
+    sum->epoch_us_min = MIN(sum->epoch_us_min, e->epoch_us);
+    sum->epoch_us_max = MAX(sum->epoch_us_max, e->epoch_us);
+    if (!s->is_one_stream && !sum->has_other_streams)
+        sum->has_other_streams =
+            !fmt_text_equal(e->stream_id, (struct esdb_text){s->kept->chars + s->stream_at, s->stream_len});
 }
 
 static void skip(struct sifting *s, const unsigned char *at, uint64_t position) {
@@ -183,6 +231,32 @@ static void *state_of(struct es_chunk_reader *r, const struct es_sieve *sieve) {
     return r->state;
 }
 
+static struct sifting begin_sifting(struct es_chunk_reader *r, const struct es_sieve *sieve, struct es_literal *literal,
+                                    struct es_buffer *kept) {
+    const struct contents empty = {.summary = {.version_min = UINT64_MAX, .epoch_us_min = UINT64_MAX}};
+    es_buffer_clear(&r->summary);
+    es_buffer_add(kept, &empty, sizeof empty);
+    return (struct sifting){.sieve = sieve,
+                            .literal = literal,
+                            .state = state_of(r, sieve),
+                            .parsed = &r->parsed,
+                            .kept = kept,
+                            .contents = empty,
+                            .summary = &r->summary,
+                            .is_summarizing = sieve->preparer.summarize != NULL};
+}
+
+/* A failure shows in the buffer. */
+static void end_sifting(struct es_chunk_reader *r, struct sifting *s) {
+    s->contents.end = s->kept->len;
+    es_buffer_add_text(s->kept, es_buffer_text(s->summary));
+    if (s->kept->failed)
+        return;
+    s->contents.summary.text = (struct esdb_text){s->kept->chars + s->contents.end, s->summary->len};
+    memcpy(s->kept->at, &s->contents, sizeof s->contents);
+    search_kept(&r->searcher, &s->sieve->filter, s->kept);
+}
+
 static void sift(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
     struct sifting *s = context;
     const struct es_sieve *sieve = s->sieve;
@@ -196,10 +270,16 @@ static void sift(void *context, const unsigned char *at, const struct fmt_event 
     bool is_selected = !sieve->streams || es_stream_filter_wants(sieve->streams, e->stream_id);
     enum es_verdict verdict = is_selected ? es_filter_judge_ahead(&sieve->filter, &shown, s->parsed) : ES_VERDICT_NO;
     const struct es_parsed *parsed = is_selected ? s->parsed : &unparsed;
-    if (verdict != ES_VERDICT_NO || is_system || parsed->is_unmatched || parsed->data.failed)
-        keep(s, at, &shown, verdict, parsed);
-    else
+    const bool needs_cursor = is_system || parsed->is_unmatched || parsed->data.failed;
+    if (verdict == ES_VERDICT_NO && !needs_cursor) {
         skip(s, at, shown.position);
+        return;
+    }
+    s->is_summarizing &= verdict == ES_VERDICT_YES && !needs_cursor && !(e->flags & FMT_EVENT_ERASED);
+    if (s->is_summarizing)
+        keep_summarized(s, at, &shown);
+    else
+        keep(s, at, &shown, verdict, parsed);
 }
 
 /* Returns false, and keeps nothing of it, unless the whole frame is intact. */
@@ -211,6 +291,7 @@ static bool sift_frame(struct sifting *s, const struct fmt_frame *f, const unsig
         return true;
     *s = before;
     s->kept->len = had;
+    s->contents.summary.count = 0; /* its text may include events of this frame */
     return false;
 }
 
@@ -229,14 +310,14 @@ void es_chunk_read(struct es_chunk_reader *r, const struct es_chunk_source *sour
     if (!w.base || !state_of(r, sieve) || fmt_frame_decode(w.base + c->from, c->to - c->from, &c->first))
         return;
     struct es_literal literal = sieve->literal;
-    struct sifting s = {.sieve = sieve, .literal = &literal, .state = r->state, .parsed = &r->parsed, .kept = &c->kept};
+    struct sifting s = begin_sifting(r, sieve, &literal, &c->kept);
     fmt_walk_resume(&w, c->from, &c->first);
     while (fmt_walk_peek(&w, &f) == FMT_OK && ends_in_range(sieve, w, &f) && sift_frame(&s, &f, w.base + w.offset)) {
         fmt_walk_pass(&w, &f);
         c->last = f;
     }
     keep_last(&s);
-    search_kept(&r->searcher, &sieve->filter, &c->kept);
+    end_sifting(r, &s);
     c->end = w;
     c->has_frames = w.offset > c->from && es_buffer_check(&c->kept) == 0;
 }
@@ -300,6 +381,7 @@ static bool sift_run(struct sifting *s, const struct es_excerpt *x, size_t first
         if (offset >= to || fmt_event_decode(base + offset, to - offset, &e) || !fmt_event_intact(base + offset, &e) ||
             !fmt_text_equal(e.stream_id, x->stream))
             return false;
+        s->is_summarizing &= !(e.flags & FMT_EVENT_ERASED);
         if (e.flags & FMT_EVENT_ERASED) /* the cursor learns of retention from these */
             keep(s, base + offset, &(struct esdb_event){.position = s->first_position + x->places[i].ordinal},
                  ES_VERDICT_NO, &unparsed);
@@ -315,12 +397,9 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
     struct es_buffer kept = x->kept;
     es_buffer_clear(&kept);
     r->len = 0; /* it may be of another segment */
-    struct sifting s = {.sieve = sieve,
-                        .literal = &literal,
-                        .state = state_of(r, sieve),
-                        .parsed = &r->parsed,
-                        .kept = &kept,
-                        .first_position = x->first_position};
+    struct sifting s = begin_sifting(r, sieve, &literal, &kept);
+    s.first_position = x->first_position;
+    s.is_one_stream = true;
     bool is_usual = s.state != NULL;
     struct mapped_part mapped = {SIZE_MAX, 0};
     for (size_t first = 0, end, to; is_usual && first < x->count && kept.len < LARGEST; first = end) {
@@ -334,7 +413,7 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
         forget(source, &mapped, LARGEST);
     }
     forget(source, &mapped, 0);
-    search_kept(&r->searcher, &sieve->filter, &kept);
+    end_sifting(r, &s);
     if (es_buffer_check(&kept) != 0)
         es_buffer_clear(&kept);
     x->kept = kept;
@@ -342,16 +421,27 @@ void es_excerpt_read(struct es_chunk_reader *r, const struct es_chunk_source *so
 
 bool es_chunk_next(const struct es_buffer *kept, size_t *at, struct fmt_event *event, struct es_kept *out) {
     struct record record;
-    if (*at == kept->len)
+    struct contents *contents = (struct contents *)(void *)kept->at;
+    *at = MAX(*at, sizeof *contents);
+    if (kept->len == 0 || *at == contents->end)
         return false;
+    const bool leaps = *at == contents->first_summarized && contents->summary.is_taken;
+    if (leaps)
+        *at = contents->last_summarized;
     memcpy(&record, kept->at + *at, sizeof record);
+    if (leaps) {
+        record.skipped = contents->summarized - 1;
+        record.verdict = ES_VERDICT_NO;
+    }
     size_t begin = *at + sizeof record;
     const char *wrong = fmt_event_decode(kept->at + begin, kept->len - begin, event);
     assert(!wrong);
     struct esdb_text parsed = {kept->chars + begin + event->event_len, record.parsed_len};
     struct esdb_text prepared = {parsed.at + parsed.len, record.prepared_len};
-    *out = (struct es_kept){record.position, record.logged_us, record.skipped,     record.verdict,
-                            prepared,        parsed,           record.is_unmatched};
+    *out = (struct es_kept){record.position, record.logged_us, record.skipped,      record.verdict,
+                            prepared,        parsed,           record.is_unmatched, NULL};
     *at = begin + event->event_len + parsed.len + prepared.len;
+    if (*at == contents->first_summarized && contents->summary.count > 0)
+        out->summary = &contents->summary;
     return true;
 }

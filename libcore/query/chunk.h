@@ -40,6 +40,7 @@ struct es_chunk_reader {
     size_t from, len;
     struct es_block_memory *blocks; /* owned */
     void *state;                    /* of the preparer; owned */
+    struct es_buffer summary;       /* while it is being written */
     struct es_parsed parsed;
     struct es_searcher searcher;
 };
@@ -62,6 +63,17 @@ struct es_excerpt {
     struct es_buffer kept;                        /* for es_chunk_next() */
 };
 
+/* Stands for the events of a chunk or excerpt after the first that passes, up to one that needs the cursor's attention. They are kept as well,
+ * because only the cursor knows whether all of them are visible. */
+struct es_summary {
+    struct esdb_text text; /* by the preparer */
+    uint32_t count;        /* of the events that pass the filter */
+    uint64_t last_position;
+    uint64_t version_min, version_max, epoch_us_min, epoch_us_max;
+    bool has_other_streams; /* than that of the first event */
+    bool is_taken;          /* set by the cursor: es_chunk_next() then treats the events as if they had not passed */
+};
+
 /* What a chunk knows of an event. It keeps those that may pass, those of system streams, those that --parse does not
  * match, and its last one. */
 struct es_kept {
@@ -71,6 +83,7 @@ struct es_kept {
     struct esdb_text prepared; /* len 0: nothing */
     struct esdb_text parsed;   /* for es_parsed_show() */
     bool is_unmatched;
+    struct es_summary *summary; /* of the next events; NULL: none */
 };
 
 void es_chunk_reader_release(struct es_chunk_reader *r);

@@ -422,6 +422,7 @@ static bool show_notice(struct esdb_cursor *c, const struct fmt_event *e, uint64
            es_stream_filter_wants(&c->streams, out->stream_id);
 }
 
+/* cursor_summary.c decides the same for many events at once. */
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
     if (!is_in_range(c, e, position) || e->version < c->from_version || e->version > c->to_version ||
         e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))

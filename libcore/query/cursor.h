@@ -98,6 +98,19 @@ static inline const struct es_kept *es_cursor_kept(const struct esdb_cursor *c) 
  * has yet to read were removed. Its last event becomes invalid. */
 int es_cursor_renew(esdb_cursor *c, struct esdb_error *err);
 
+/* ---- cursor_summary.c ---- */
+
+/* Returns the summary of the events after `e`, which the cursor has just returned, if it would return every one of them. Otherwise NULL. */
+struct es_summary *es_cursor_summary(struct esdb_cursor *c, const struct esdb_event *e);
+
+/* Makes the cursor go on as if it had returned those events. */
+void es_cursor_take_summary(struct esdb_cursor *c, struct es_summary *s);
+
+/* Returns whether events of other streams may lie between those of a summary. */
+static inline bool es_cursor_interleaves(const struct esdb_cursor *c) {
+    return c->state == MERGE && c->merge.room > 1;
+}
+
 /* ---- cursor_plan.c ---- */
 
 /* Makes one of the transitions above. */

@@ -11,6 +11,9 @@ struct es_preparer {
     void (*prepare)(const void *context, void *state, const struct esdb_event *e, struct es_buffer *out);
     const void *context;
     size_t state_size;
+    /* Adds what was just prepared to a summary (chunk.h), which is empty at first. False: the event must be taken alone.
+     * NULL: there are no summaries. */
+    bool (*summarize)(void *state, struct esdb_text prepared, struct es_buffer *summary);
 };
 
 #endif
