@@ -227,7 +227,7 @@ static int add_statistic(struct es_tally_plan *t, const struct es_tally_wanted *
 /* Collects all outputs before anything else runs, because in jq 1.6 a ? also catches the errors of what consumes them. Each
  * expression has a line of its own, because it may end in a comment, and because jq's errors quote the line. */
 static void put_collected(struct es_buffer *b, struct esdb_text expression) {
-    es_buffer_printf(b, "[(\n%.*s\n)]", (int)expression.len, expression.at);
+    es_buffer_printf(b, "([(\n%.*s\n)])", (int)expression.len, expression.at);
 }
 
 /* The combinations can be countless, so they are made by jq, which limits time and output. */
