@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/system_streams.h"
+
 /* Bytes of the character that begins here. */
 static size_t character(const char *at, const char *end) {
     size_t n = 1;
@@ -77,4 +79,11 @@ bool es_pattern_matches(const struct es_pattern *p, struct esdb_text text) {
     if (p->literal)
         return p->len == text.len && memcmp(p->text, text.at, text.len) == 0;
     return esdb_pattern_match((struct esdb_text){p->text, p->len}, text);
+}
+
+struct esdb_text es_pattern_prefix(const struct es_pattern *p) {
+    struct esdb_text prefix = {p->text, 0};
+    while (prefix.len < p->len && (p->literal || !fmt_has_wildcards((struct esdb_text){p->text + prefix.len, 1})))
+        prefix.len++;
+    return prefix;
 }

@@ -17,4 +17,7 @@ void es_pattern_release(struct es_pattern *p);
 
 bool es_pattern_matches(const struct es_pattern *p, struct esdb_text text);
 
+/* Returns the text with which all names begin that match. It points into the pattern. */
+struct esdb_text es_pattern_prefix(const struct es_pattern *p);
+
 #endif

@@ -47,6 +47,9 @@ int es_live_last(esdb *db, struct es_segment *seg, struct esdb_text stream, uint
 /* Reads the entry of an event; its stream_next is not verified. Returns false if the entry is damaged. */
 bool es_live_entry(esdb *db, uint32_t ordinal, struct fmt_live_entry *out);
 
+/* Reads consecutive entries, which the caller must verify. Returns false if they cannot be read. */
+bool es_live_copy_entries(esdb *db, uint32_t first, uint32_t count, struct fmt_live_entry *out);
+
 /* Reads the event of an entry from a mapped segment. The log must be checked, because a hash alone proves nothing. */
 bool es_live_read(const struct es_segment *seg, const struct fmt_live_entry *e, struct fmt_event *out);
 

@@ -8,6 +8,11 @@ bool es_live_entry(esdb *db, uint32_t ordinal, struct fmt_live_entry *out) {
            out->check == fmt_live_entry_check(out, ordinal);
 }
 
+bool es_live_copy_entries(esdb *db, uint32_t first, uint32_t count, struct fmt_live_entry *out) {
+    return (uint64_t)first + count <= db->live.capacity &&
+           es_live_get(&db->live, es_live_entry_at(first), out, count * sizeof *out);
+}
+
 bool es_live_read(const struct es_segment *seg, const struct fmt_live_entry *e, struct fmt_event *out) {
     uint64_t offset = (uint64_t)e->offset8 * 8;
     return offset < seg->size && !fmt_event_decode(seg->map + offset, (size_t)(seg->size - offset), out);

@@ -72,7 +72,8 @@ int es_view_read_at(struct es_view *v, struct es_event_place place, struct es_wi
                     struct esdb_error *err) {
     uint64_t offset = (uint64_t)place.offset8 * 8;
     struct es_segment *seg = v->seg;
-    bool maps = !seg->is_compressed && (seg->fd < 0 || (is_mapping_due(seg) && es_segment_map(v->db, seg, NULL) == 0));
+    bool is_due = !w->never_maps && is_mapping_due(seg);
+    bool maps = !seg->is_compressed && (seg->fd < 0 || (is_due && es_segment_map(v->db, seg, NULL) == 0));
     if (offset == ES_OFFSET_REMOVED || maps) /* if memory is too limited to map it, continue reading */
         return es_view_event_at(v, place, out, err);
     const unsigned char *at = NULL;

@@ -11,7 +11,8 @@ struct es_window {
     uint64_t segment; /* 0: none */
     uint64_t at;      /* offset of the bytes in the segment */
     struct es_buffer bytes;
-    bool lone; /* the next event that is wanted is not close after this one */
+    bool lone;       /* the next event that is wanted is not close after this one */
+    bool never_maps; /* a whole segment, which would count towards the memory of a long read */
 };
 void es_window_release(struct es_window *w);
 

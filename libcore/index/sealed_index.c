@@ -160,17 +160,26 @@ static void check_next(esdb *db, struct es_segment *s) {
     db->suspects |= s->next_wrong != NULL;
 }
 
+static void try_index_file(esdb *db, struct es_segment *s, bool sealed) {
+    if (s->has_index)
+        return;
+    s->has_index = open_index(db, s);
+    suspect(db, s);
+    s->index_generation++;
+    s->partial = false;
+    s->index_end = UINT64_MAX;
+    if (s->has_index && sealed)
+        check_next(db, s);
+}
+
+bool es_segment_has_whole_index(esdb *db, struct es_segment *s) {
+    try_index_file(db, s, true);
+    return s->has_index && !s->partial && !fmt_table_find(&s->index.table, FMT_SECTION_DAMAGE);
+}
+
 int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, struct esdb_error *err) {
     bool sealed = end_position == UINT64_MAX;
-    if (!s->has_index) {
-        s->has_index = open_index(db, s);
-        suspect(db, s);
-        s->index_generation++;
-        s->partial = false;
-        s->index_end = UINT64_MAX;
-        if (s->has_index && sealed)
-            check_next(db, s);
-    }
+    try_index_file(db, s, sealed);
     uint64_t good = s->partial ? s->index_end : s->index.table.header.end_position;
     if (s->has_index && (sealed ? !s->partial : good >= end_position))
         return 0;

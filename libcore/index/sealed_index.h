@@ -9,6 +9,9 @@
  * or does not cover the events before end_position (the active segment grows). */
 int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, struct esdb_error *err);
 
+/* Opens the index file of a sealed segment, but builds none. Returns whether s->index covers the segment and lists no damage. */
+bool es_segment_has_whole_index(esdb *db, struct es_segment *s);
+
 /* Replaces s->index, which has a damaged block, with an index of the events before end_position that is built in
  * memory. */
 int es_segment_reindex(esdb *db, struct es_segment *s, uint64_t end_position, struct esdb_error *err);

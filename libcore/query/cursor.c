@@ -495,6 +495,11 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         }
         if (rc == ESDB_EINCOMPLETE)
             return pass_gap(c, err);
+        if (rc == ESDB_PAUSED &&
+            c->state == SCAN) { /* only now, so that removals in what it has skipped were noticed */
+            pass_until(c, position);
+            continue;
+        }
         if (rc == ESDB_END) {
             rc = at_end(c, err);
             if (rc == 0)

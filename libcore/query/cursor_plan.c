@@ -62,19 +62,30 @@ static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, uint64_t
                             v, err);
 }
 
+static struct es_matches matches_of(struct esdb_cursor *c) {
+    return (struct es_matches){.streams = c->flags & ESDB_ALL ? NULL : &c->streams,
+                               .reverse = c->flags & ESDB_REVERSE,
+                               .first_position = c->from_position,
+                               .last_position = c->to_position};
+}
+
 static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     if (c->flags & ESDB_REVERSE) {
         c->explain.path = "backward scan";
         es_cursor_enter(c, BACK);
-        return es_back_scan_init(&c->back, c->db, c->to_position, v, err);
+        int rc = es_back_scan_init(&c->back, c->db, c->to_position, v, err);
+        c->back.matches = matches_of(c);
+        return rc;
     }
     c->explain.path = "scan";
     es_cursor_enter(c, SCAN);
-    return es_scan_init(&c->scan, c->db, c->from_position, v, err);
+    int rc = es_scan_init(&c->scan, c->db, c->from_position, v, err);
+    c->scan.matches = matches_of(c);
+    return rc;
 }
 
-/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else all of them. A
- * merge weighs its streams against the other keys in each segment. */
+/* Chooses the method that examines the fewest events: by id, by stream, by another key, or else by a scan. In each
+ * segment, a merge weighs its streams against the other keys, and a scan weighs its patterns against a walk. */
 int es_cursor_plan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     struct esdb_text *names = NULL;
     uint64_t *hashes = NULL;

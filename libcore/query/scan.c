@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "libcore/files/damage_report.h"
 #include "libcore/files/first_segment.h"
@@ -46,6 +47,7 @@ static int open_bytes(struct es_scan *s, struct es_segment *seg, struct esdb_err
 
 void es_scan_release(struct es_scan *s) {
     es_read_ahead_free(s->ahead);
+    es_matches_release(&s->matches);
     es_reader_close(&s->reader);
     es_decompressed_close(&s->content);
     es_block_memory_free(s->memory);
@@ -131,6 +133,13 @@ static uint64_t unconnected(esdb *db, const struct es_horizon *v, const uint64_t
     return index + 1 < next ? next : 0;
 }
 
+static void walk_to_horizon(struct es_scan *s) {
+    s->walk.index = s->visible.index + 1;
+    s->walk.offset = (size_t)s->visible.end_offset;
+    s->walk.position = s->visible.end_position;
+    s->walk.prev_checksum = s->visible.checksum;
+}
+
 int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es_horizon *visible,
                  struct esdb_error *err) {
     *s = (struct es_scan){.db = db, .visible = *visible, .position = position};
@@ -144,9 +153,7 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
         }
         s->walk.index = s->visible.index + 1;
         if (rc == 0) {
-            s->walk.offset = (size_t)s->visible.end_offset;
-            s->walk.position = s->visible.end_position;
-            s->walk.prev_checksum = s->visible.checksum;
+            walk_to_horizon(s);
             if (s->visible.end_offset > s->seg->size) /* earlier events were durable */
                 rc = damage(s, s->seg->size, "the segment ends too early", err);
         }
@@ -359,7 +366,35 @@ static bool take_chunk(struct es_scan *s) {
     return true;
 }
 
-/* Opens the next frame with events, or the next chunk. */
+/* Continues the walk where the matches have ended. The index knows how its segment ends, so the chain to the next is checked as
+ * usual. */
+static int pass_matches(struct es_scan *s, struct esdb_error *err) {
+    const struct es_matches *m = &s->matches;
+    if (m->from < m->view.events) /* an abandoned file has other offsets than the index of its name */
+        return s->seg->is_abandoned ? 0 : seek_frame(s, s->position, err);
+    s->joins = false;
+    if (m->view.live) {
+        walk_to_horizon(s);
+        return 0;
+    }
+    s->walk.index = m->header.last_index + 1;
+    s->walk.offset = s->walk.size;
+    s->walk.position = m->header.end_position;
+    s->walk.prev_checksum = m->header.last_checksum;
+    return 0;
+}
+
+static int next_match(struct es_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err) {
+    if (es_matches_next(&s->matches, out, position)) {
+        s->position = *position + 1;
+        return 0;
+    }
+    s->position = *position;
+    int rc = pass_matches(s, err);
+    return rc < 0 ? rc : ESDB_PAUSED;
+}
+
+/* Opens the next frame with events, the next chunk, or the matches in the rest of the segment. */
 static int next_frame(struct es_scan *s, struct esdb_error *err) {
     while (s->reader.rc == 0) {
         int rc;
@@ -367,6 +402,10 @@ static int next_frame(struct es_scan *s, struct esdb_error *err) {
             if ((rc = next_segment(s, err)) != 0)
                 return rc;
             continue;
+        }
+        if (es_matches_open(&s->matches, s->db, s->seg, &s->visible, MAX(s->position, s->walk.position))) {
+            es_read_ahead_leave(s->ahead);
+            return 0;
         }
         if (s->ahead && take_chunk(s))
             return 0;
@@ -419,6 +458,8 @@ int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, s
             return 0;
         }
         s->chunk = NULL;
+        if (s->matches.is_open)
+            return next_match(s, out, position, err);
         while (s->event < s->frame.count) {
             const unsigned char *at = s->walk.base + s->event_at;
             uint64_t here = s->frame.first_position + fmt_frame_ordinal(&s->events, s->event);
@@ -455,6 +496,7 @@ void es_back_scan_release(struct es_back_scan *s) {
     free(s->names);
     s->names = NULL;
     es_window_release(&s->window);
+    es_matches_release(&s->matches);
 }
 
 /* Reported once: the next call continues as if they had been read. */
@@ -511,7 +553,14 @@ int es_back_scan_next(struct es_back_scan *s, struct fmt_event *out, uint64_t *p
             es_segment_leave(s->db, s->view.seg, s->opened);
             continue;
         }
-        *position = s->view.seg->header.first_position + --s->next;
+        const uint64_t first = s->view.seg->header.first_position;
+        if (s->matches.is_open || es_matches_open(&s->matches, s->db, s->view.seg, &s->visible, first + s->next)) {
+            if (es_matches_next(&s->matches, out, position))
+                return 0;
+            s->next = *position - first;
+            continue;
+        }
+        *position = first + --s->next;
         int rc = s->view.seg->is_compressed ? es_view_read(&s->view, (uint32_t)s->next, &s->window, out, err)
                                             : es_view_event(&s->view, (uint32_t)s->next, out, err);
         if (rc < 0)

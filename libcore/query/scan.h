@@ -5,6 +5,7 @@
 #include "libcore/index/point_read.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/log/recover.h"
+#include "libcore/query/matches.h"
 #include "libcore/query/read_ahead.h"
 
 /* Forwards. Frames are checked before their first event is returned. */
@@ -35,7 +36,8 @@ struct es_scan {
     struct es_read_ahead *ahead;  /* owned; NULL: the scan reads every frame itself */
     const struct es_chunk *chunk; /* the last event is from this chunk, which may have left out others; or NULL */
     size_t chunk_at;
-    struct es_kept kept; /* about that event */
+    struct es_kept kept;       /* about that event */
+    struct es_matches matches; /* the caller may set its first members before it reads */
 };
 
 /* Starts at a position, which need not exist yet. */
@@ -45,7 +47,8 @@ int es_scan_init(struct es_scan *s, esdb *db, uint64_t position, const struct es
 void es_scan_release(struct es_scan *s); /* also after es_scan_init has failed, or for {0} */
 
 /* Returns 0, ESDB_END (no more for now), ESDB_ECORRUPT (damage, which the next call skips) or another error. The event
- * points into the log and is valid until the next call or until the scan is released. */
+ * points into the log and is valid until the next call or until the scan is released. ESDB_PAUSED: `matches` has no
+ * further event before *position. */
 int es_scan_next(struct es_scan *s, struct fmt_event *out, uint64_t *position, struct esdb_error *err);
 
 /* Returns whether the scan can advance with this horizon: to new frames, or from a closed segment to the empty next one. */
@@ -67,6 +70,7 @@ struct es_back_scan {
     uint64_t whole_from;     /* everything from this position on was read or reported; UINT64_MAX: not known */
     uint64_t below;          /* only positions below this */
     struct es_horizon visible;
+    struct es_matches matches; /* as in struct es_scan */
 };
 
 /* Starts with the newest event at or before position `to`. */

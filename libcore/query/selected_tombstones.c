@@ -7,14 +7,6 @@
 #include "format/system_streams.h"
 #include "libcore/index/unexpired.h"
 
-/* Returns the text with which all names begin that match the pattern. */
-static struct esdb_text prefix_of(const struct es_pattern *p) {
-    struct esdb_text prefix = {p->text, 0};
-    while (prefix.len < p->len && (p->literal || !fmt_has_wildcards((struct esdb_text){p->text + prefix.len, 1})))
-        prefix.len++;
-    return prefix;
-}
-
 static size_t common_length(struct esdb_text a, struct esdb_text b) {
     size_t len = 0;
     while (len < a.len && len < b.len && a.at[len] == b.at[len])
@@ -27,7 +19,7 @@ static bool may_need_any(const struct es_stream_filter *f) {
     if (f->flags & (ESDB_ALL | ESDB_REGEX))
         return true;
     for (size_t i = 0; i < f->stream_count; i++) {
-        const struct esdb_text prefix = prefix_of(&f->streams[i]);
+        const struct esdb_text prefix = es_pattern_prefix(&f->streams[i]);
         if (common_length(prefix, FMT_TEXT(FMT_LINK_PREFIX)) == MIN(prefix.len, FMT_LEN(FMT_LINK_PREFIX)))
             return true;
     }
@@ -48,9 +40,9 @@ int es_tombstones_open_selected(esdb *db, struct es_stream_filter *streams, uint
         return rc;
     }
 
-    scope.prefix = prefix_of(&streams->streams[0]);
+    scope.prefix = es_pattern_prefix(&streams->streams[0]);
     for (size_t i = 1; i < streams->stream_count; i++)
-        scope.prefix.len = common_length(scope.prefix, prefix_of(&streams->streams[i]));
+        scope.prefix.len = common_length(scope.prefix, es_pattern_prefix(&streams->streams[i]));
     return es_tombstones_open_within(db, scope, end_position, out, err);
 }
 
