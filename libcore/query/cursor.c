@@ -30,6 +30,7 @@
 /* Times limit positions. Events later than the newest one are checked when they arrive: see `beyond`. */
 static int bound_by_time(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {
     uint64_t position;
+    c->dated_end = c->until_us < UINT64_MAX ? v->end_position : UINT64_MAX;
     if (c->since_us > 0) {
         int rc = es_find_time(c->db, c->since_us, &position, err);
         if (rc < 0)
@@ -495,8 +496,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         }
         if (rc == ESDB_EINCOMPLETE)
             return pass_gap(c, err);
-        if (rc == ESDB_PAUSED &&
-            c->state == SCAN) { /* only now, so that removals in what it has skipped were noticed */
+        if (rc == ESDB_PAUSED && c->state == SCAN) {
+            /* Only now, so that removals in what the scan has skipped were noticed. */
             pass_until(c, position);
             continue;
         }

@@ -63,6 +63,7 @@ struct esdb_cursor {
     struct es_tombstones
         *present; /* owned; with as_of: the present ones, since what is erased is hidden in the past too */
     uint64_t from_position, to_position, from_version, to_version, since_us, until_us;
+    uint64_t dated_end;      /* from this position on, an event within the range may be later than until_us */
     uint64_t tombstones_end; /* ignore deletions from this position on */
     uint64_t left;           /* remaining number of events to return */
     uint64_t step_max;       /* maximum number of events examined per call; UINT64_MAX: unlimited */

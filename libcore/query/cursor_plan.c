@@ -62,11 +62,12 @@ static int open_keys(struct esdb_cursor *c, const struct es_horizon *v, uint64_t
                             v, err);
 }
 
+/* An event of any stream ends a range of time, so none may be skipped whose time is unknown. */
 static struct es_matches matches_of(struct esdb_cursor *c) {
     return (struct es_matches){.streams = c->flags & ESDB_ALL ? NULL : &c->streams,
                                .reverse = c->flags & ESDB_REVERSE,
                                .first_position = c->from_position,
-                               .last_position = c->to_position};
+                               .end_position = c->to_position < c->dated_end ? c->to_position + 1 : c->dated_end};
 }
 
 static int open_scan(struct esdb_cursor *c, const struct es_horizon *v, struct esdb_error *err) {

@@ -283,7 +283,7 @@ static bool open_view(struct es_matches *m, esdb *db, struct es_segment *seg, co
 static bool open_range(struct es_matches *m, esdb *db, struct es_segment *seg, const struct es_horizon *visible,
                        uint64_t position) {
     const uint64_t first = seg->header.first_position;
-    const uint64_t end = m->last_position < visible->end_position ? m->last_position + 1 : visible->end_position;
+    const uint64_t end = MIN(m->end_position, visible->end_position);
     const uint64_t from = MAX(m->reverse ? m->first_position : position, first), to = m->reverse ? position : end;
     if (from >= to || to - from < RANGE_MIN || !open_view(m, db, seg, visible))
         return false;

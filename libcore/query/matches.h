@@ -12,8 +12,8 @@
 struct es_matches {
     struct es_stream_filter *streams; /* borrowed */
     bool reverse;
-    uint64_t first_position, last_position; /* of the read */
-    uint64_t segments;                      /* that were left to the index */
+    uint64_t first_position, end_position; /* nothing is skipped outside of these */
+    uint64_t segments;                     /* that were left to the index */
 
     uint64_t start;      /* the position at which the scan first asked */
     uint64_t asked;      /* the name of the segment for which it last asked (0: none), */
