@@ -12,11 +12,11 @@ static const char *general_reason(const struct esdb_cursor *c) {
         return "the named streams are short, or the key is too frequent for its index to read less";
     if (c->merge.reader)
         return "the streams are named, and no index applies to the filters";
+    if (!c->scan.names && c->from_position >= c->back.below)
+        return "there were no earlier events in the range";
     if (c->scan.matches.asked || c->back.matches.asked)
         return "the index of streams would not read less for this pattern, or cannot be used";
-    if (c->scan.names || c->back.db)
-        return "the streams are not given by name, and no index applies to the filters";
-    return "there were no earlier events in the range";
+    return "the streams are not given by name, and no index applies to the filters";
 }
 
 void es_cursor_reason(const esdb_cursor *c, char out[ES_REASON_SIZE]) {

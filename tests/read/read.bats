@@ -461,3 +461,13 @@ small_segments() {
     assert_success
     esdb-backup -S many --tar - | wc -c
 }
+
+@test "--explain does not blame a pattern for a range without events" {
+    three_streams
+    run esdb-read a --from 9 --explain
+    assert_output --partial 'there were no earlier events in the range'
+    run esdb-read a --from 9 --reverse --explain
+    assert_output --partial 'there were no earlier events in the range'
+    run esdb-read 'a*' --reverse --explain
+    assert_output --partial 'would not read less for this pattern'
+}
