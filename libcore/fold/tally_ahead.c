@@ -9,8 +9,8 @@
 
 struct thread_state {
     struct es_tally_cache cache;
-    uint32_t
-        recent[RECENT_SLOTS]; /* by the hash of the first key: 1 + the offset of plain values in the summary; 0: none */
+    /* By the hash of the first key: 1 + the offset of plain values in the summary; 0: none. */
+    uint32_t recent[RECENT_SLOTS];
 };
 
 /* An event with a failure or a doubt is left to the reader's thread, which knows whether it counts. */
