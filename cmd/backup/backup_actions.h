@@ -3,6 +3,7 @@
 #define CMD_BACKUP_ACTIONS_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/ops/store_figures.h"
 

@@ -142,8 +142,9 @@ void es_next_segment_header(const esdb *db, const struct es_log_end *end, uint64
 /* ---- checking ---- */
 
 static int damaged(const char *path, uint64_t offset, const char *what, bool newer, struct esdb_error *err) {
-    return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, path, offset, "%s, offset %llu: %s", path,
-                      (unsigned long long)offset, what);
+    const char *slash = strrchr(path, '/'); /* the whole path may not fit into the error's file */
+    return es_fail_at(err, newer ? ESDB_EUSAGE : ESDB_ECORRUPT, slash ? slash + 1 : path, offset, "%s, offset %llu: %s",
+                      path, (unsigned long long)offset, what);
 }
 
 struct es_log_end es_log_end_of(const struct fmt_segment *next) {

@@ -69,3 +69,10 @@ int es_record_write(const esdb *db, int fd, const struct es_backup_record *r) {
     const struct stored s = {.record = *r, .check = check_of(db, r)};
     return es_pwrite(fd, &s, sizeof s, 0);
 }
+
+void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position) {
+    int fd = db->settings.backup || began_us == 0 ? -1 : es_record_lock(db, ES_ORDINARY_RECORD);
+    if (fd >= 0)
+        es_record_write(db, fd, &(struct es_backup_record){.position = end_position, .success_us = began_us});
+    es_close(&fd);
+}

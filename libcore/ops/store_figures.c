@@ -12,7 +12,6 @@
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
-#define ORDINARY "ordinary"
 #define DAEMON_TIMEOUT_MS 1000
 
 static int add_quarantined(void *context, const struct esdb_quarantined *q) {
@@ -40,13 +39,6 @@ uint64_t es_incarnation(const esdb *db) {
     return db->settings.incarnation;
 }
 
-void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position) {
-    int fd = db->settings.backup || began_us == 0 ? -1 : es_record_lock(db, ORDINARY);
-    if (fd >= 0)
-        es_record_write(db, fd, &(struct es_backup_record){.position = end_position, .success_us = began_us});
-    es_close(&fd);
-}
-
 struct backup_search {
     const esdb *db;
     struct es_store_figures *f;
@@ -72,7 +64,7 @@ static void add_inherited(const struct backup_search *s, struct es_backup_figure
 
 static int add_backup(void *context, const char *name) {
     const struct backup_search *s = context;
-    struct es_backup_figures b = {.is_continuous = strcmp(name, ORDINARY) != 0};
+    struct es_backup_figures b = {.is_continuous = strcmp(name, ES_ORDINARY_RECORD) != 0};
     struct es_backup_record r;
     char when[48] = "no success yet";
     snprintf(b.name, sizeof b.name, "%s", name);

@@ -42,10 +42,6 @@ static inline bool es_backup_is_older(const struct es_backup_figures *b, uint64_
 /* Unlike esdb_stat(), this works even if the log is damaged. */
 uint64_t es_incarnation(const esdb *db);
 
-/* Records an ordinary backup that began at that time, if the store may be written to. 0: its node was not up to date,
- * so the backup does not count. */
-void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position);
-
 /* These need m->in_millionths. */
 void es_metrics_put_store(struct es_metrics *m, const struct es_store_figures *f);
 void es_metrics_put_memory(struct es_metrics *m, const struct esdb_memory *memory);
