@@ -6,6 +6,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/common/cmd.h"
 #include "cmd/options/limit.h"
+#include "cmd/select/archive_option.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/os/calls.h"
@@ -15,6 +16,8 @@
 
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
+    {0, "with-archive", NULL, "include the archives in directories outside the store; TARGET remembers this",
+     .flags = ES_SINCE_1_3},
     {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output",
      .other_names = "--output --out --file -f"},
     {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
@@ -62,7 +65,7 @@ static const struct cmd_tool tool = {
                 "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
                 "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
-    .main_options = "follow tar verify to salvage quiet store",
+    .main_options = "with-archive follow tar verify to salvage quiet store",
     .examples = "# later runs copy the active segment and new or rewritten ones\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"
@@ -80,7 +83,8 @@ static const struct cmd_tool tool = {
         "A backup is a read-only directory in the format of a store, with everything committed when it began.\n"
         "Writers can continue meanwhile. On the same file system, sealed segments are hard links, so damage to the\n"
         "store affects the backup too: keep another one on another disk, or use --copy.\n"
-        "The archives in the store's directory are included; if the backup lacks one, the exit status is 9.\n"
+        "The store's own archives are included, and others with --with-archive; if one is lacking, the exit status is "
+        "9.\n"
         "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
         "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
         "A restored store starts a new history, and cannot be merged with the original.\n"
@@ -118,16 +122,23 @@ static int finish(struct request *q, int rc, const struct esdb_backup_result *r,
 }
 
 static int back_up(struct request *q, const char *target) {
-    struct esdb_backup_options o = {.copy = cmd_has("copy"), .progress = show_progress, .context = &q->progress};
+    const bool with_archive = cmd_has("with-archive") || es_backup_has_outside_archives(target);
+    struct es_backup_request request = {
+        .o = {.copy = cmd_has("copy"), .progress = show_progress, .context = &q->progress},
+        .with_archive = with_archive};
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
     esdb *db;
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    uint64_t began_us = cmd_backup_begin(db, q->quiet);
+    uint64_t began_us = cmd_backup_begin(db);
+    if (with_archive)
+        request.configured_archive = cmd_configured_archive();
+    else
+        cmd_backup_tell_places(db);
     cmd_progress_begin(&q->progress, "backed up");
-    int rc = esdb_backup(db, target, &o, &r, &err);
+    int rc = es_backup(db, target, &request, &r, &err);
     const bool is_made = rc == 0 || rc == ESDB_EINCOMPLETE;
     if (is_made)
         es_note_backup(db, began_us, r.end_position);
@@ -199,6 +210,8 @@ static int restore(struct request *q, const char *target) {
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
     if (status == 0 && !how.o.erasures && !how.skips_erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json && !is_salvage_of_store(q));
+    if (status == 0 && (!q->quiet || es_is_watched()) && es_backup_has_outside_archives(q->backup.where))
+        cmd_backup_tell_last_step(target);
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
     if (status == 0)
@@ -240,8 +253,8 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         {cmd_has("check"), CHECK, 0, "--check", "no TARGET", "check quiet store", "", ""},
         {cmd_has("verify"), VERIFY, 1, "--verify", "one BACKUP", "verify quiet json", "history store", ""},
         {cmd_has("follow"), FOLLOW, 1, "--follow", "one TARGET", "follow once interval keep quiet json store", "", ""},
-        {cmd_has("tar"), TAR, 0, "--tar", "no TARGET", "tar name compress quiet json store", "", ""},
-        {true, BACK_UP, 1, "an ordinary backup", "one TARGET", "copy quiet json store", "", ""},
+        {cmd_has("tar"), TAR, 0, "--tar", "no TARGET", "tar with-archive name compress quiet json store", "", ""},
+        {true, BACK_UP, 1, "an ordinary backup", "one TARGET", "copy with-archive quiet json store", "", ""},
     };
     const struct form *form = forms;
     while (!form->applies)

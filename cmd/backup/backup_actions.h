@@ -5,6 +5,7 @@
 #include "cmd/common/cmd.h"
 #include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
+#include "libcore/backup/ordinary_backup.h"
 #include "libcore/ops/store_figures.h"
 
 /* The actions of esdb-backup. Each returns the exit status. */
@@ -27,12 +28,15 @@ int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason
 /* Gives the file the first free name FILE.kept-N, and warns of that. Returns 0 or -errno. */
 int cmd_backup_keep_earlier_tar(const char *file, const char *reason);
 
-/* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed. Unless quiet, also points out archives that the backup will not include.
+/* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed.
  * Returns the time for es_note_backup(). */
-uint64_t cmd_backup_begin(esdb *db, bool quiet);
+uint64_t cmd_backup_begin(esdb *db);
 
-/* Names the locations of archives that a backup leaves out. cmd_backup_begin() does this unless it is quiet. */
+/* Names the locations of archives that a backup leaves out. With --quiet, only a person is told, and only of directories. */
 void cmd_backup_tell_places(esdb *db);
+
+/* After the restore of a backup that includes outside archives: says how the new store stops using their directories. */
+void cmd_backup_tell_last_step(const char *store);
 
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);

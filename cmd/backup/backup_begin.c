@@ -1,20 +1,10 @@
-/* backup_begin.c: settles what a backup will include, before it begins. */
+/* backup_begin.c: makes sure that a backup will see everything that was committed. */
 #include "cmd/backup/backup_actions.h"
 #include "libcore/base/wait.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/ops/own_node.h"
 
 #define CONFIRM_MS 5000
-
-static int tell_place(void *context, const char *where) {
-    (void)context;
-    cmd_message("the archives in %s are not checked, and are not part of a backup; copy them separately", where);
-    return 0;
-}
-
-void cmd_backup_tell_places(esdb *db) {
-    (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
-}
 
 /* Makes the events of a killed writer visible. Events that another process is still syncing have not been acknowledged, so a backup
  * is complete without them. */
@@ -25,7 +15,7 @@ static int include_left_events(esdb *db, struct esdb_error *err) {
     return rc == ESDB_EUNAVAILABLE && es_lock_is_held(db, ES_LOCK_SYNC) ? 0 : rc;
 }
 
-uint64_t cmd_backup_begin(esdb *db, bool quiet) {
+uint64_t cmd_backup_begin(esdb *db) {
     struct esdb_error err = {0};
     uint64_t complete_us = es_clock_us();
     if (es_own_node_catch_up(db, &err) != 0) {
@@ -34,7 +24,5 @@ uint64_t cmd_backup_begin(esdb *db, bool quiet) {
     } else if (!es_is_node(db) && include_left_events(db, &err) < 0) {
         es_warn(ES_WARN_STALE_NODE, "the backup may lack the newest events: %s", err.text);
     }
-    if (!quiet)
-        cmd_backup_tell_places(db);
     return complete_us;
 }

@@ -200,8 +200,8 @@ int cmd_backup_follow(struct es_target *t) {
     if (status != 0)
         return status;
     if (!es_is_node(db)) /* a node is asked in every pass */
-        cmd_backup_begin(db, cmd_has("quiet"));
-    else if (!cmd_has("quiet"))
+        cmd_backup_begin(db);
+    if (!cmd_has("quiet"))
         cmd_backup_tell_places(db);
     const int purge_status = cmd_has("once") && t->keep_us == 0 ? check_purge(db) : 0;
     esdb_close(db);

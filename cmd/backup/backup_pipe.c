@@ -12,6 +12,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
+#include "cmd/select/archive_option.h"
 #include "libcore/base/status.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
@@ -42,10 +43,10 @@ static int put_compressed(void *context, const void *bytes, size_t len) {
     return cmd_compressor_add(&a->compressor, bytes, len);
 }
 
-static int write_tar(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+static int write_tar(esdb *db, struct archive *a, const char *name, const struct es_backup_request *request,
                      struct esdb_backup_result *r, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = esdb_backup_tar(db, name, a->codec ? put_compressed : put, o, r, &why);
+    int rc = es_backup_tar(db, name, a->codec ? put_compressed : put, request, r, &why);
     if (rc == ESDB_EINCOMPLETE) {
         a->lack = why;
         return 0;
@@ -54,11 +55,11 @@ static int write_tar(esdb *db, struct archive *a, const char *name, const struct
     return rc;
 }
 
-static int write_compressed(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+static int write_compressed(esdb *db, struct archive *a, const char *name, const struct es_backup_request *request,
                             struct esdb_backup_result *r, struct esdb_error *err) {
     int rc = cmd_compressor_init(&a->compressor, a->codec, put, a);
     if (rc == 0)
-        rc = write_tar(db, a, name, o, r, err);
+        rc = write_tar(db, a, name, request, r, err);
     if (rc == 0)
         rc = cmd_compressor_end(&a->compressor);
     cmd_compressor_release(&a->compressor);
@@ -83,10 +84,13 @@ static const char *directory_of(const char *file, char path[PATH_MAX]) {
 }
 
 static int write_archive(esdb *db, struct archive *a, const char *name, struct esdb_backup_result *r) {
-    struct esdb_backup_options o = {.progress = show_progress, .context = a};
+    const bool with_archive = cmd_has("with-archive");
+    const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
+                                              .with_archive = with_archive,
+                                              .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
-    int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : write_tar(db, a, name, &o, r, &err);
+    int rc = a->codec ? write_compressed(db, a, name, &request, r, &err) : write_tar(db, a, name, &request, r, &err);
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
         return ES_EXIT_SYSTEM; /* already reported */
@@ -199,7 +203,9 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    uint64_t began_us = cmd_backup_begin(db, quiet);
+    uint64_t began_us = cmd_backup_begin(db);
+    if (!cmd_has("with-archive"))
+        cmd_backup_tell_places(db);
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);

@@ -6,7 +6,7 @@
  *                       store, and then read and checked. Each backup also rereads some of the kept ones, in rotation,
  *                       and takes damaged ones from the store again
  *   last segment        always copied up to the committed end, because a file with two names must never be written to
- *   archives            those in the store's own folder (backup_archives.h)
+ *   archives            those in the store's own folder, or in all its directories (backup_archives.h)
  *   store.yaml          says that the directory is a backup
  *   backup.manifest     written last
  *
@@ -372,10 +372,10 @@ static int fill(struct backup *b) {
     return rc < 0 ? fail(b, rc, "writing the backup") : 0;
 }
 
-static int attempt(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
-                   bool *overtaken, struct esdb_error *err) {
+static int attempt(esdb *db, const char *target, const struct es_backup_request *request,
+                   struct esdb_backup_result *out, bool *overtaken, struct esdb_error *err) {
     struct backup b = {.db = db, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
-    int rc = es_backup_begin(&b.from, db, o, err);
+    int rc = es_backup_begin(&b.from, db, request, err);
     if (rc == 0) {
         rc = es_new_directory_begin_recurring(&b.place, target, db->uid, es_is_restored_file, err);
         if (rc == 0)
@@ -399,17 +399,22 @@ static int attempt(esdb *db, const char *target, const struct esdb_backup_option
     return es_backup_finish(&b.from, rc, out, err);
 }
 
-int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
-                struct esdb_error *err) {
+int es_backup(esdb *db, const char *target, const struct es_backup_request *request, struct esdb_backup_result *out,
+              struct esdb_error *err) {
     for (int attempts = 1;; attempts++) {
         struct esdb_error why = {0};
         bool overtaken = false;
         int rc = es_require_merges(db, err);
         if (rc < 0)
             return rc;
-        rc = attempt(db, target, o, out, &overtaken, &why);
+        rc = attempt(db, target, request, out, &overtaken, &why);
         overtaken |= rc < 0 && rc != ESDB_EINCOMPLETE && es_seams_behind(db) != 0;
         if (!overtaken || attempts == ATTEMPTS)
             return es_pass_on(err, rc, &why);
     }
+}
+
+int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o, struct esdb_backup_result *out,
+                struct esdb_error *err) {
+    return es_backup(db, target, &(struct es_backup_request){.o = *o}, out, err);
 }

@@ -181,7 +181,7 @@ int es_backup_archive_folder(struct es_backup_source *s, int dir, int old, const
         f.old = es_opendirat(old, ES_ARCHIVE_FOLDER);
         rc = es_backup_each_archive(old, add_earlier, &f);
     }
-    const struct es_archive_sink sink = {put, &f, was, es_buffer_text(&f.earlier), keep};
+    const struct es_archive_sink sink = {put, &f, was, es_buffer_text(&f.earlier), f.old, keep};
     if (rc == 0)
         rc = es_backup_archives(s, &sink, err);
     if (rc == 0)

@@ -114,18 +114,22 @@ int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink 
     struct taking t = {.from = s, .sink = sink, .tally = {.db = s->db, .end = s->end.position}, .err = err};
     const bool expects_all =
         es_backup_kind_of(s->db) != ES_BACKUP_WITHOUT_ARCHIVES; /* a backup can be backed up, too */
-    if (expects_all)
+    if (sink->was && sink->was->with_archive)
+        s->manifest.with_archive = 1;
+    if (expects_all || s->manifest.with_archive)
         s->manifest.archive_runs = sink->was ? sink->was->archive_runs + 1 : 1;
+    if (s->manifest.with_archive)
+        return es_backup_all_archives(s, sink, err);
     int rc = take_from_store(&t);
     if (rc == 0)
         rc = keep_needed(&t);
     if (rc == 0)
         rc = es_archive_tally_audit(&t.tally, err);
     if (rc == 0 && t.tally.is_overtaken)
-        rc = es_fail(err, ESDB_EUNAVAILABLE, "%s: archives were changed during the backup; try again", s->db->path);
+        rc = es_fail(err, ESDB_EUNAVAILABLE, ES_ARCHIVES_CHANGED, s->db->path);
     if (rc == 0)
         es_archive_tally_warn(&t.tally);
-    s->lacking_archives = expects_all ? t.tally.lacking : 0;
+    s->flaw = expects_all && t.tally.lacking > 0 ? ES_LACKS_ARCHIVES : NULL;
     es_archive_tally_release(&t.tally);
     return rc;
 }

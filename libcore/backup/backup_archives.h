@@ -1,9 +1,10 @@
-/* backup_archives.h: puts the store's own archives into an ordinary backup, by the rules of archive_tally.h. */
+/* backup_archives.h: puts archives into an ordinary backup: the store's own by the rules of archive_tally.h, or all of them. */
 #ifndef ES_BACKUP_ARCHIVES_H
 #define ES_BACKUP_ARCHIVES_H
 
 #include "libcore/backup/backup_source.h"
 
+#define ES_ARCHIVES_CHANGED "%s: archives were changed during the backup; try again"
 #define ES_COPY_UNREADABLE 2 /* it may be good all the same, so only a new copy may replace it */
 
 /* Where the archives go. */
@@ -13,13 +14,17 @@ struct es_archive_sink {
     /* Only with an earlier backup: */
     const struct es_backup_manifest *was;
     struct esdb_text earlier; /* the key list of its files */
+    int earlier_folder;       /* in which they are */
     /* Takes over one of them and returns 1. Returns 0 if it is damaged, or ES_COPY_UNREADABLE. */
     int (*keep)(void *context, const char *key, const struct es_backup_archive *a);
 };
 
-/* After the segments: takes the archives, lists them in the manifest, and sets s->lacking_archives. ESDB_EUNAVAILABLE: an
+/* After the segments: takes the archives, lists them in the manifest, and sets s->flaw. ESDB_EUNAVAILABLE: an
  * erasure or a deletion has overtaken the backup. */
 int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err);
+
+/* What that does if the manifest has with_archive. In backup_all_archives.c. */
+int es_backup_all_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err);
 
 /* ---- backup_archive_folder.c ---- */
 

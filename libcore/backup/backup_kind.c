@@ -1,6 +1,7 @@
 #include "libcore/backup/backup_kind.h"
 
 #include "libcore/backup/backup_manifest.h"
+#include "libcore/os/calls.h"
 
 enum es_backup_kind es_backup_kind_of(const esdb *db) {
     struct es_backup_manifest m = {0};
@@ -9,4 +10,13 @@ enum es_backup_kind es_backup_kind_of(const esdb *db) {
     const bool is_older = es_manifest_load(db->dir, db->path, &m, NULL) == 0 && m.archive_runs == 0;
     es_manifest_release(&m);
     return is_older ? ES_BACKUP_WITHOUT_ARCHIVES : ES_BACKUP_WITH_ARCHIVES;
+}
+
+bool es_backup_has_outside_archives(const char *path) {
+    struct es_backup_manifest m = {0};
+    int dir = es_open_directory(path);
+    const bool has_them = dir >= 0 && es_manifest_load(dir, path, &m, NULL) == 0 && m.with_archive;
+    es_manifest_release(&m);
+    es_close(&dir);
+    return has_them;
 }

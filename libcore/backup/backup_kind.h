@@ -16,4 +16,7 @@ enum es_backup_kind {
 
 enum es_backup_kind es_backup_kind_of(const esdb *db);
 
+/* Returns whether there is an ordinary backup at the path that was made with --with-archive. */
+bool es_backup_has_outside_archives(const char *path);
+
 #endif

@@ -77,6 +77,8 @@ int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out)
         es_buffer_printf(out, "end_listed: %" PRIu64 "\n", m->end_listed);
     for (ES_EACH(es_listed_end, end, m->known_ends))
         es_buffer_printf(out, "known_end: %016" PRIx64 " %016" PRIx64 "\n", end->index, end->checksum);
+    if (m->with_archive > 0)
+        es_buffer_printf(out, "with_archive: %" PRIu64 "\n", m->with_archive);
     if (m->archive_runs > 0)
         es_buffer_printf(out, "archive_runs: %" PRIu64 "\n", m->archive_runs);
     for (size_t i = 0; i < es_manifest_archive_count(m); i++) {
@@ -153,6 +155,8 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
         return parse_number(value, &m->end_listed);
     if (fmt_text_is(key, "known_end"))
         return parse_known_end(value, m);
+    if (fmt_text_is(key, "with_archive"))
+        return parse_number(value, &m->with_archive);
     if (fmt_text_is(key, "archive_runs"))
         return parse_number(value, &m->archive_runs);
     if (fmt_text_is(key, "archive"))

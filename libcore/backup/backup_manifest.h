@@ -20,7 +20,7 @@ struct es_backup_segment {
 struct es_backup_archive {
     uint64_t key; /* its checksum, because earlier versions refuse long lines */
     uint64_t size, digest;
-    uint64_t identity; /* of the store's file: es_file_identity() */
+    uint64_t identity; /* of the store's file: es_file_identity(), or es_archive_grade_identity() */
 };
 
 struct es_backup_manifest {
@@ -36,6 +36,7 @@ struct es_backup_manifest {
     struct es_buffer known_ends; /* struct es_listed_end: the store's list, for a store that is restored */
     struct es_buffer segments;   /* struct es_backup_segment, ascending */
     uint64_t archive_runs;       /* how many backups to this target have included archives; 0: this one does not */
+    uint64_t with_archive;       /* 1: this target includes the archives in outside directories */
     struct es_buffer archives;   /* struct es_backup_archive; ascending once it was parsed */
 };
 

@@ -3,12 +3,16 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/backup/backup_kind.h"
 #include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 
-int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err) {
-    *s = (struct es_backup_source){.db = db, .o = o, .start.clock_us = es_clock_us()};
+int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup_request *request,
+                    struct esdb_error *err) {
+    *s = (struct es_backup_source){.db = db,
+                                   .o = &request->o,
+                                   .configured_archive = request->configured_archive,
+                                   .manifest.with_archive = request->with_archive,
+                                   .start.clock_us = es_clock_us()};
     db->borrowers++; /* or a look-up on the way would follow a merge, and the listed segments would be missing */
     int rc = es_horizon_all(db, &s->visible, err);
     if (rc == 0)
@@ -72,7 +76,7 @@ int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_resu
                 "%s: could not record this backup in the store: %s; if an older copy of the store is put "
                 "back, a later backup may overwrite this one, so back up again once the store's disk can be written",
                 s->db->path, esdb_strerror(s->listing_error));
-    if (rc == 0 && s->lacking_archives > 0)
-        return es_fail(err, ESDB_EINCOMPLETE, ES_LACKS_ARCHIVES);
+    if (rc == 0 && s->flaw)
+        return es_fail(err, ESDB_EINCOMPLETE, "%s", s->flaw);
     return rc;
 }

@@ -4,11 +4,13 @@
 #define ES_BACKUP_SOURCE_H
 
 #include "libcore/backup/backup_files.h"
+#include "libcore/backup/ordinary_backup.h"
 #include "libcore/log/read_horizon.h"
 
 struct es_backup_source {
     esdb *db;
     const struct esdb_backup_options *o;
+    const char *configured_archive;
     struct es_horizon visible; /* the backup ends there, even if events are appended meanwhile */
     struct es_backup_start start;
     uint64_t *names; /* segments up to the visible end; owned */
@@ -18,12 +20,13 @@ struct es_backup_source {
     struct es_log_end end;
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
-    size_t lacking_archives;
+    const char *flaw;  /* static text: why the backup is incomplete; NULL: it is not */
     int listing_error; /* why the store has not listed the end */
 };
 
 /* Call es_backup_finish() in any case. */
-int es_backup_begin(struct es_backup_source *s, esdb *db, const struct esdb_backup_options *o, struct esdb_error *err);
+int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup_request *request,
+                    struct esdb_error *err);
 
 /* Lists a segment that was taken and counted in the manifest, and reports progress. 0 or -ENOMEM. */
 int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *segment);
@@ -34,7 +37,7 @@ size_t es_backup_settings(const struct es_backup_source *s, char *text, size_t r
 /* After the last segment: lists the end in the store, and completes and prints the manifest. 0 or -ENOMEM. */
 int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out);
 
-/* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup lacks archives.
+/* Releases s, and sets *out unless rc is an error. Returns rc, or ESDB_EINCOMPLETE if the backup has a flaw.
  * Warns if the store's disk kept it from listing the end. */
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err);
 

@@ -151,15 +151,20 @@ static int put_all(struct stream *s) {
     return rc;
 }
 
-int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, const void *bytes, size_t len),
-                    const struct esdb_backup_options *o, struct esdb_backup_result *out, struct esdb_error *err) {
+int es_backup_tar(esdb *db, const char *name, int (*write)(void *context, const void *bytes, size_t len),
+                  const struct es_backup_request *request, struct esdb_backup_result *out, struct esdb_error *err) {
     struct stream s = {.name = name, .err = err, .mtime = es_clock_us() / 1000000};
     size_t len = strlen(name);
     if (len == 0 || len > NAME_MAX_TAR || strchr(name, '/') || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return es_fail(err, ESDB_EUSAGE, "'%s' is not a valid directory name for the archive", name);
-    s.tar = (struct es_tar){.write = write, .context = o->context};
-    int rc = es_backup_begin(&s.from, db, o, err);
+    s.tar = (struct es_tar){.write = write, .context = request->o.context};
+    int rc = es_backup_begin(&s.from, db, request, err);
     if (rc == 0)
         rc = put_all(&s);
     return es_backup_finish(&s.from, rc, out, err);
+}
+
+int esdb_backup_tar(esdb *db, const char *name, int (*write)(void *context, const void *bytes, size_t len),
+                    const struct esdb_backup_options *o, struct esdb_backup_result *out, struct esdb_error *err) {
+    return es_backup_tar(db, name, write, &(struct es_backup_request){.o = *o}, out, err);
 }

@@ -162,7 +162,7 @@ int es_repair_from_backup(const char *store, const char *backup, struct esdb_err
                                   remove_again,     repair_archives,  require_whole_log};
     static const volatile sig_atomic_t never = 0;
     const struct es_target target = {.where = backup, .limits = {.timeout_ms = COMMAND_TIMEOUT_MS, .stop = &never}};
-    struct es_repairing r = {0};
+    struct es_repairing r = {.has_outside_archives = es_backup_has_outside_archives(backup)};
     int rc = es_backup_reader_init(&r.backup, &target, false, err);
     if (rc == 0)
         rc = choose_history(&r, store, err);

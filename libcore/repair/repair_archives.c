@@ -1,10 +1,11 @@
-/* repair_archives.c: brings back archives that are damaged or missing in the store's own folder.
+/* repair_archives.c: brings back archives that are damaged or missing in the store's own folder. Those of outside
+ * directories come back into that folder too, if the backup has them and no directory does.
  *
  * Archives are compared by their versions, because an erasure can change a key. Events that were erased since the backup
  * are left out before anything is written to the store. */
 #include <stdio.h>
 
-#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
@@ -140,6 +141,21 @@ static int examine_all(struct folder *f, struct esdb_error *err) {
     return rc;
 }
 
+/* Adds to f->intact what the other directories have of the backup's archives. */
+static int examine_outside(struct folder *f, struct esdb_text keys, struct esdb_error *err) {
+    struct es_evidence outside = {.verified = f->intact};
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (es_coverage_lacks(&f->intact, &f->rules, &e))
+            es_evidence_want(&outside, f->own->db, &e);
+    int rc = es_coverage_join(&outside.wanted, err);
+    if (rc == 0)
+        rc = es_evidence_gather_elsewhere(&outside, f->own->db, NULL, NULL, err);
+    f->intact = outside.verified;
+    es_coverage_release(&outside.wanted);
+    return rc;
+}
+
 static bool is_damaged(const struct folder *f, const char *key) {
     struct es_archive_entry e;
     for (struct esdb_text rest = es_buffer_text(&f->damaged); es_key_list_next(&rest, &e);)
@@ -193,6 +209,8 @@ static int repair_folder(struct es_repairing *r, esdb *db, struct esdb_text keys
         rc = examine_all(&f, err);
     if (rc == 0)
         rc = es_archive_rules_load(db, &f.rules, err);
+    if (rc == 0 && r->has_outside_archives)
+        rc = examine_outside(&f, keys, err);
     while (rc == 0 && es_key_list_next(&keys, &e)) {
         rc = is_wanted(&f, &e, err);
         if (rc == 1)

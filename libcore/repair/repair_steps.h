@@ -7,7 +7,8 @@
 
 struct es_repairing {
     struct es_backup_reader backup;
-    uint64_t repaired; /* files */
+    bool has_outside_archives; /* the backup was made with --with-archive */
+    uint64_t repaired;         /* files */
     bool has_taken_frames;
     uint64_t segments_left; /* that remain damaged or missing */
     bool end_is_damaged;    /* so the newest erasures may be unknown */

@@ -1,0 +1,283 @@
+/* backup_all_archives.c: puts the archives of all known directories into an ordinary backup.
+ *
+ * The backup visits the directories in the order of locations.h, and then the backup that it replaces, and takes each intact
+ * archive with needed versions that it still lacks. So an earlier copy goes only if it is replaced, or the log no longer needs it.
+ *
+ * That visit is repeated for each grade of archive_grade.h, so that a worse copy is taken only where there is no better one. */
+#include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_policy_places.h"
+#include "libcore/archive/locations/locations.h"
+#include "libcore/backup/archive_grade.h"
+#include "libcore/backup/backup_archives.h"
+#include "libcore/base/each.h"
+#include "libcore/os/archive_calls.h"
+#include "libcore/os/calls.h"
+
+struct gathering {
+    struct es_backup_source *from;
+    const struct es_archive_sink *sink;
+    struct es_locations locations;
+    esdb_archive earlier; /* the folder of the backup that is being replaced */
+    struct es_archive_grader grader;
+    enum es_archive_grade accepted; /* the worst grade that this visit takes */
+    bool has_passed_over;           /* this visit has left out an archive that may be needed */
+    struct es_coverage have;
+    struct es_buffer added;                   /* a key list of the versions that have yet to join `have` */
+    struct es_buffer kept, unerased, lacking; /* key lists */
+    struct es_buffer obstacles;               /* what this visit could not read: messages, each followed by a NUL */
+    bool has_unsearched_location;
+    struct esdb_error *err;
+};
+
+static bool is_needed(const struct gathering *g, const struct es_archive_entry *e) {
+    return es_archive_is_needed(&g->have, &g->grader.rules, e);
+}
+
+/* ---- one archive ---- */
+
+/* Like any backup, this one takes even those of the store's own archives that only a restore to an earlier time needs. */
+static bool takes_unneeded(const struct gathering *g, const esdb_archive *a, const struct es_archive_entry *e) {
+    return a->own && g->accepted == ES_GRADE_CURRENT &&
+           !es_archive_is_closed(g->grader.rules.tombstones, ES_ARCHIVE_STREAM(e));
+}
+
+/* Only an archive that spans a fork can still seem to be needed after it was taken. */
+static bool is_taken(const struct gathering *g, const char *key) {
+    const uint64_t hash = fmt_checksum(key, strlen(key));
+    if (g->accepted == ES_GRADE_CURRENT)
+        return false;
+    for (ES_EACH(es_backup_archive, taken, g->from->manifest.archives))
+        if (taken->key == hash)
+            return true;
+    return false;
+}
+
+/* A copy in the earlier backup that is not known to be damaged may be the last good one, so that backup must stay. */
+static int pass_over_unreadable(struct gathering *g, const esdb_archive *a, const struct esdb_error *why) {
+    if (es_is_shortage(why->code))
+        return es_pass_on(g->err, why->code, why);
+    if (a == &g->earlier && g->accepted == ES_GRADE_UNERASED && why->code != ESDB_ECORRUPT)
+        return es_fail(g->err, ESDB_EDENIED,
+                       "the earlier backup has the only copy of an archive, which cannot be read: %s", why->text);
+    g->has_passed_over = true;
+    es_buffer_printf(&g->obstacles, "not backed up from %s: %s%c", a->where, why->text, '\0');
+    return 0;
+}
+
+static int note_taken(struct gathering *g, const esdb_archive *a, const struct es_archive_entry *usable,
+                      const struct es_backup_archive *copy) {
+    char versions[FMT_ARCHIVE_KEY_ROOM];
+    fmt_archive_key(ES_ARCHIVE_STREAM(usable), usable->from, usable->to, versions);
+    es_buffer_printf(&g->added, "%s\n", versions);
+    if (a == &g->earlier)
+        es_buffer_printf(&g->kept, "%s\n", usable->key);
+    return es_buffer_add(&g->from->manifest.archives, copy, sizeof *copy);
+}
+
+/* Sets the digest. An earlier copy with the same contents is reused, as after the archives were moved. */
+static int copy_file(const struct es_archive_sink *sink, const char *key, int fd, const struct es_backup_archive *was,
+                     struct es_backup_archive *copy) {
+    int rc = es_file_digest(fd, copy->size, &copy->digest);
+    if (rc == 0 && was && was->size == copy->size && was->digest == copy->digest)
+        rc = sink->keep(sink->context, key, was);
+    if (rc == 0 || rc == ES_COPY_UNREADABLE)
+        rc = sink->put(sink->context, key, fd, copy);
+    return rc < 0 ? rc : 0;
+}
+
+static int consider_file(struct gathering *g, esdb_archive *a, const struct es_archive_entry *e, int fd) {
+    const struct es_archive_sink *sink = g->sink;
+    const struct es_backup_archive *was = sink->was ? es_manifest_find_archive(sink->was, e->key) : NULL;
+    struct es_graded_archive x;
+    struct esdb_error why = {0};
+    struct stat st;
+    int rc = es_fstat_with_times(fd, &st);
+    if (rc < 0)
+        return rc;
+    const uint64_t identity = es_archive_grade_identity(&g->grader, e, es_file_identity(e->key, &st));
+    if (was && identity != 0 && was->identity == identity)
+        rc = sink->keep(sink->context, e->key, was);
+    if (rc < 0)
+        return rc;
+    if (rc == 1)
+        return note_taken(g, a, e, was);
+
+    if (es_archive_grade(&g->grader, a, e, fd, &x, &why) < 0)
+        return pass_over_unreadable(g, a, &why);
+    if (x.grade > g->accepted) {
+        g->has_passed_over |= x.grade != ES_GRADE_FOREIGN;
+        return 0;
+    }
+    if (!is_needed(g, &x.usable) && !(takes_unneeded(g, a, e) && x.last_position < g->from->end.position))
+        return 0;
+    if (x.grade == ES_GRADE_UNERASED)
+        es_buffer_printf(&g->unerased, "%s\n", e->key);
+    struct es_backup_archive copy = {.key = fmt_checksum(e->key, strlen(e->key)),
+                                     .size = (uint64_t)st.st_size,
+                                     .identity = x.grade == ES_GRADE_CURRENT ? identity : 0};
+    rc = copy_file(sink, e->key, fd, was, &copy);
+    return rc == 0 ? note_taken(g, a, &x.usable, &copy) : rc;
+}
+
+/* ---- the locations ---- */
+
+static int consider_listed(struct gathering *g, esdb_archive *a, struct esdb_text keys) {
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e)) {
+        struct esdb_error why = {0};
+        int fd = -1;
+        if (!(takes_unneeded(g, a, &e) || is_needed(g, &e)) || is_taken(g, e.key))
+            continue;
+        int rc = es_archive_get(a, e.key, &fd, &why);
+        rc = rc == 0 ? consider_file(g, a, &e, fd) : pass_over_unreadable(g, a, &why);
+        es_close(&fd);
+        if (rc < 0)
+            return es_fail(g->err, rc, "%s: %s", a->where, e.key);
+    }
+    if (g->added.failed)
+        return es_fail(g->err, -ENOMEM, "archives");
+    const int rc = es_coverage_add(&g->have, a->db, es_buffer_text(&g->added), g->err);
+    es_buffer_clear(&g->added);
+    return rc;
+}
+
+static int open_location(esdb *db, const struct es_location *l, esdb_archive **out, struct esdb_error *err) {
+    if (l->kind == ES_LOCATION_COMMAND)
+        return es_fail(err, ESDB_EUSAGE, "%s: a backup runs no command", l->where);
+    if (l->kind == ES_LOCATION_CONFIGURED)
+        return esdb_archive_open(db, l->where, ESDB_READ, out, err);
+    return es_archive_open_checked(db, l->kind == ES_LOCATION_OWN ? NULL : l->where, ESDB_READ, out, err);
+}
+
+static int visit_location(struct gathering *g, const struct es_location *l) {
+    struct es_buffer keys = {0};
+    struct esdb_error why = {0};
+    esdb_archive *a = NULL;
+    int rc = open_location(g->from->db, l, &a, &why);
+    if (rc == 0)
+        rc = es_key_list_of(a, &keys, &why);
+    if (rc == 0 && keys.len == 0)
+        rc = es_archive_check_mounted(a, &why);
+    if (rc < 0) {
+        g->has_unsearched_location = true;
+        es_buffer_printf(&g->obstacles, "not searched for archives: %s%c", why.text, '\0');
+        rc = es_is_shortage(rc) ? es_pass_on(g->err, rc, &why) : 0;
+    }
+    if (rc == 0 && keys.len > 0)
+        rc = consider_listed(g, a, es_buffer_text(&keys));
+    esdb_archive_close(a);
+    es_buffer_release(&keys);
+    return rc;
+}
+
+static int visit_all(struct gathering *g) {
+    int rc = 0;
+    g->has_passed_over = false;
+    es_buffer_clear(&g->obstacles);
+    for (ES_EACH(es_location, l, g->locations.all))
+        if (rc == 0)
+            rc = visit_location(g, l);
+    return rc == 0 ? consider_listed(g, &g->earlier, g->sink->earlier) : rc;
+}
+
+/* ---- the result ---- */
+
+static int note_lacking(void *lacking, const struct es_archive_gap *gap, struct esdb_error *err) {
+    return es_buffer_printf(lacking, "%s\n", gap->versions.key) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+}
+
+static bool has_changed(const struct es_archive_rules *then, const struct es_archive_rules *now,
+                        struct esdb_text keys) {
+    const struct es_coverage nothing = {0};
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (!es_coverage_lacks(&nothing, now, &e) ||
+            es_archive_count_erased(now, &e) != es_archive_count_erased(then, &e))
+            return true;
+    return false;
+}
+
+/* What the directories lack may have been erased or deleted after the end of the backup's log. */
+static int check_not_overtaken(const struct gathering *g) {
+    const struct es_archive_rules *then = &g->grader.rules;
+    struct es_archive_rules now;
+    int rc = es_archive_rules_load(then->db, &now, g->err);
+    if (rc == 0 &&
+        (has_changed(then, &now, es_buffer_text(&g->lacking)) || has_changed(then, &now, es_buffer_text(&g->kept))))
+        rc = es_fail(g->err, ESDB_EUNAVAILABLE, ES_ARCHIVES_CHANGED, then->db->path);
+    es_archive_rules_release(&now);
+    return rc;
+}
+
+static void warn_of(enum es_warning w, const char *problem, const struct es_buffer *key_list) {
+    struct es_archive_entry first, e;
+    struct esdb_text keys = es_buffer_text(key_list);
+    size_t more = 0;
+    if (!es_key_list_next(&keys, &first))
+        return;
+    while (es_key_list_next(&keys, &e))
+        more++;
+    if (more == 0)
+        es_warn(w, "%s %s", problem, first.key);
+    else
+        es_warn(w, "%s %s, and %zu more", problem, first.key, more);
+}
+
+static const char *flaw_of(const struct gathering *g) {
+    if (g->lacking.len > 0 && g->has_unsearched_location)
+        return "the backup has the whole log, but lacks archived events; make their directory available, or, if they "
+               "are on "
+               "tape or behind a command, back up to a new target without --with-archive";
+    if (g->lacking.len > 0)
+        return ES_LACKS_ARCHIVES "; if you keep them on tape, back up to a new target without --with-archive";
+    if (g->unerased.len > 0)
+        return "the backup is complete, but may hold erased events; finish the erasure as esdb-doctor advises, and "
+               "back up again";
+    return NULL;
+}
+
+/* A location that cannot be read is no news if the others have everything. */
+static int report(struct gathering *g) {
+    if (g->kept.failed || g->unerased.failed || g->obstacles.failed)
+        return es_fail(g->err, -ENOMEM, "archives");
+    if (g->lacking.len > 0 || g->kept.len > 0) {
+        const int rc = check_not_overtaken(g);
+        if (rc < 0)
+            return rc;
+        for (size_t at = 0; at < g->obstacles.len; at += strlen(g->obstacles.chars + at) + 1)
+            es_warn(ES_WARN_MISSING_ARCHIVES, "%s", g->obstacles.chars + at);
+    }
+    warn_of(ES_WARN_MISSING_ARCHIVES, "no directory has a good copy, so the backup keeps its earlier one of", &g->kept);
+    warn_of(ES_WARN_MISSING_ARCHIVES, "the backup lacks the archive", &g->lacking);
+    warn_of(ES_WARN_INCOMPLETE_ERASURE, "erased events may remain in the backup's copy of", &g->unerased);
+    g->from->flaw = flaw_of(g);
+    return 0;
+}
+
+int es_backup_all_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err) {
+    char earlier_name[] = "the earlier backup";
+    struct gathering g = {.from = s,
+                          .sink = sink,
+                          .earlier = {.db = s->db, .where = earlier_name, .dir = sink->earlier_folder},
+                          .has_passed_over = true,
+                          .err = err};
+    int rc = es_archive_grader_init(&g.grader, s->db, s->end.position, err);
+    if (rc == 0)
+        rc = es_locations_load(s->db, s->configured_archive, &g.locations, err);
+    for (g.accepted = ES_GRADE_CURRENT; rc == 0 && g.has_passed_over && g.accepted < ES_GRADE_FOREIGN; g.accepted++)
+        rc = visit_all(&g);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&g.have, &g.grader.rules, s->end.position, note_lacking, &g.lacking, err);
+    if (rc == 0)
+        rc = report(&g);
+    es_buffer_release(&g.obstacles);
+    es_buffer_release(&g.lacking);
+    es_buffer_release(&g.unerased);
+    es_buffer_release(&g.kept);
+    es_buffer_release(&g.added);
+    es_coverage_release(&g.have);
+    es_tar_helper_release(&g.earlier.unpacker);
+    es_locations_release(&g.locations);
+    es_archive_grader_release(&g.grader);
+    return rc;
+}

@@ -1,0 +1,282 @@
+#!/usr/bin/env bats
+# esdb-backup --with-archive: backups that include the archives in directories outside the store.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    new_store
+    mkdir cold
+    esdb-stream set --archive="$PWD/cold" a
+    add e{0..9}
+    keep 4
+}
+
+add() {
+    local id
+    for id; do
+        printf '{"event_id":"%s","event_type":"A","data":1}\n' "$id" | esdb-append -q a
+    done
+}
+
+# keep COUNT [OPTION...]
+keep() {
+    esdb-scavenge -q --no-require-snapshot --keep "$@" a
+}
+
+backs_up_silently() {
+    run -0 esdb-backup -q --strict --with-archive bk
+    assert_output ''
+}
+
+assert_copies() {
+    assert_equal "$(find bk -name '*.archive' -printf '%f\n' | sort | paste -s -d ' ')" "$*"
+}
+
+# assert_events STORE ID...
+assert_events() {
+    esdb-read -S "./$1" --with-archive a --json >events
+    assert_equal "$(jq -r .event_id events | paste -s -d ' ')" "${*:2}"
+}
+
+# restores_alone ID...: the backup has these events, without any directory of archives.
+restores_alone() {
+    rm -rf cold colder
+    esdb-backup -q --verify bk
+    esdb-backup restore bk new 2>advice
+    assert_events new "$@"
+}
+
+# follow_advice WORDS: runs the commands that the restore has advised after these words.
+follow_advice() {
+    grep -q "$1, run: " advice
+    sed -n "s/.*$1, run: //p" advice | bash -e
+}
+
+@test "the backup alone restores the archives of all directories, and the advised step frees the store from them" {
+    keep 3 --archive="$PWD/colder"
+    keep 2 --archive="$ESDB_STORE/archive"
+    before=$(find cold colder -printf '%p %C@\n')
+    backs_up_silently
+    assert_equal "$(find cold colder -printf '%p %C@\n')" "$before"
+    restores_alone e{0..9}
+    follow_advice 'is lost'
+    ESDB_STORE=$PWD/new
+    keep 1
+    esdb-scavenge -q --erase e2
+    esdb-verify -q
+    assert_events new e0 e1 e{3..9}
+}
+
+@test "the advice for a rehearsal leaves the original's directory alone" {
+    backs_up_silently
+    esdb-backup restore bk new 2>advice
+    follow_advice rehearsal
+    ESDB_STORE=$PWD/new keep 1
+    assert_equal "$(ls cold/a)" 0-5.archive
+    assert_events new e{0..9}
+}
+
+@test "the target remembers the option, and copies no unchanged or moved archive again" {
+    backs_up_silently
+    ln bk/archive/a/0-5.archive first
+    keep 2
+    run -0 esdb-backup bk
+    refute_output --partial 'not part of'
+    assert_copies 0-5.archive 6-7.archive
+    ESDB_LIBEXEC=$PWD/nothing backs_up_silently # nothing is even unpacked
+    cp -r cold colder
+    rm -r cold
+    esdb-archive relocate "$PWD/cold" "$PWD/colder"
+    backs_up_silently
+    [ first -ef bk/archive/a/0-5.archive ]
+}
+
+@test "a tar archive includes them, and other forms are refused" {
+    run -2 esdb-backup --with-archive --follow --once target
+    run -2 esdb-backup --with-archive=cold bk
+    esdb-backup --with-archive --tar - --name bk | tar -xf -
+    restores_alone e{0..9}
+}
+
+@test "version 1.2 restores such a backup" {
+    needs_release 1.2.0 esdb-backup esdb-read
+    backs_up_silently
+    PATH=$OLD:$PATH restores_alone e{0..9}
+}
+
+@test "an earlier copy stays while the archive is away or damaged, and goes when it is deleted" {
+    backs_up_silently
+    mv cold away
+    run -0 esdb-backup -q bk
+    assert_output --partial 'keeps its earlier one of a/0-5.archive'
+    cp -r away cold
+    truncate -s 100 cold/a/0-5.archive
+    run -0 esdb-backup -q bk
+    cmp away/a/0-5.archive bk/archive/a/0-5.archive
+    run -9 esdb-backup -q --with-archive other
+    assert_output --partial "not backed up from $PWD/cold: a/0-5.archive"
+    cp away/a/0-5.archive cold/a
+    esdb-archive delete --archive="$PWD/cold" a/0-5.archive
+    backs_up_silently
+    assert_copies
+}
+
+@test "a deleted stream keeps its copies, so that it can be brought back" {
+    esdb-stream delete a
+    backs_up_silently
+    assert_copies 0-5.archive
+}
+
+@test "a damaged copy is replaced" {
+    backs_up_silently
+    truncate -s 100 bk/archive/a/0-5.archive
+    backs_up_silently
+    restores_alone e{0..9}
+}
+
+@test "archives behind a command give status 9, which a new target without the option ends" {
+    mkdir colder
+    cat >remote <<END
+#!/bin/sh
+touch '$PWD/called'
+cd '$PWD/colder' || exit
+case \$1 in
+put) mkdir -p a && cat >"\$2" ;;
+get) cat "\$2" || exit 4 ;;
+list) find . -type f -printf '%P\n' ;;
+esac
+END
+    chmod +x remote
+    keep 2 --archive="exec:$PWD/remote"
+    rm called
+    run -9 esdb-backup -q --with-archive bk
+    assert_output --partial 'lacks the archive a/6-7.archive'
+    assert_output --partial 'new target without --with-archive'
+    refute_output --partial -- --lost
+    assert_copies 0-5.archive
+    esdb-backup -q --strict other
+    [ ! -e called ]
+}
+
+@test "another store's file with the same name is skipped" {
+    mv cold away
+    (
+        esdb-init other
+        ESDB_STORE=$PWD/other
+        add x{0..9}
+        keep 4 --archive="$PWD/cold"
+    )
+    run -9 esdb-backup -q --with-archive bk
+    assert_copies
+}
+
+@test "a rewritten archive replaces its copy, and an older file does not replace that" {
+    backs_up_silently
+    cp -r cold older
+    esdb-scavenge -q --erase e2
+    backs_up_silently
+    cmp cold/a/0-5.archive bk/archive/a/0-5.archive
+    esdb-scavenge -q --erase e0
+    backs_up_silently
+    mv cold/a/1-5.archive current
+    cp older/a/0-5.archive cold/a
+    run -0 esdb-backup -q bk
+    assert_copies 1-5.archive
+    run -9 esdb-backup -q --with-archive other
+    assert_output --partial incomplete-erasure
+}
+
+@test "a kept copy with an erased event gives status 9" {
+    backs_up_silently
+    esdb-scavenge -q --erase e2
+    mv cold away
+    run -9 esdb-backup -q bk
+    run -9 esdb-backup -q bk
+    assert_output --partial incomplete-erasure
+    restores_alone e0 e1 e{3..9}
+}
+
+@test "an erasure that has missed the directory gives status 9 until it is finished" {
+    backs_up_silently
+    mv cold away
+    run ! esdb-scavenge -q --erase e2
+    run -9 esdb-backup -q bk
+    mv away cold
+    run -9 esdb-backup -q bk
+    assert_output --partial incomplete-erasure
+    esdb-scavenge -q
+    backs_up_silently
+    cmp cold/a/0-5.archive bk/archive/a/0-5.archive
+}
+
+# Goes on with a store that was restored to the time of e12, which is in the middle of the original's archive 6-14.
+fork_inside_archive() {
+    add e{10..15}
+    position=$(esdb-read a --json | jq 'select(.event_id == "e12").position')
+    keep 1
+    esdb-backup -q plain
+    esdb-backup -q restore --to "pos:$position" plain fork
+    ESDB_STORE=$PWD/fork
+    mkdir colder
+    esdb-stream set --archive="$PWD/colder" a
+    add f{0..3}
+}
+
+@test "an inherited archive that spans a fork brings in no event of the other history" {
+    fork_inside_archive
+    backs_up_silently
+    assert_copies 0-5.archive 6-14.archive
+    ln bk/archive/a/6-14.archive first
+    keep 1
+    backs_up_silently
+    [ first -ef bk/archive/a/6-14.archive ]
+    restores_alone e{0..12} f{0..3}
+    follow_advice 'is lost'
+    assert_events new e{0..12} f{0..3}
+    esdb-verify -q ./new
+    esdb-backup -q --strict -S ./new again
+}
+
+@test "an inherited archive does not hide that the store's own is lost" {
+    fork_inside_archive
+    keep 3
+    rm colder/a/*
+    run -9 esdb-backup -q --with-archive bk
+}
+
+@test "a repair takes only what no directory has" {
+    keep 2
+    backs_up_silently
+    rm cold/a/6-7.archive
+    esdb-verify -q --repair --from-backup bk
+    assert_equal "$(ls "$ESDB_STORE/archive/a")" 6-7.archive
+    assert_equal "$(ls cold/a)" 0-5.archive
+}
+
+@test "a person and the doctor are told what a backup without the option leaves out" {
+    run -0 esdb-backup -q --strict bk
+    assert_output ''
+    run -0 as_if_watched esdb-backup -q bk
+    assert_output --regexp "$PWD/cold .*--with-archive"
+    run -0 esdb-doctor --backup bk
+    assert_output --partial --with-archive
+    backs_up_silently
+    run -0 esdb-doctor --backup bk
+    refute_output --partial --with-archive
+}
+
+@test "the doctor notes a stream with archives and a limit, but no archive policy" {
+    printf '{"event_type":"A"}\n%.0s' 1 2 3 | esdb-append -q b
+    esdb-scavenge -q --no-require-snapshot --keep 1 --archive="$PWD/cold" b
+    esdb-stream set --max-count 100 a
+    run -0 esdb-doctor
+    refute_output --partial 'no archive policy'
+    esdb-stream set --max-count 100 'b*'
+    run -0 esdb-doctor
+    assert_output --partial 'b has archives and a limit, but no archive policy'
+    run -0 esdb-doctor -q
+    assert_output ''
+    esdb-stream set --archive="$PWD/cold" 'b*'
+    run -0 esdb-doctor
+    refute_output --partial 'no archive policy'
+}
