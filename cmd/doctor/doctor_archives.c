@@ -1,6 +1,7 @@
 /* doctor_archives.c: whether all archived events are still there. */
 #include "cmd/doctor/doctor.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/backup/backup_kind.h"
 #include "libcore/files/known_place.h"
 
 #define KEYS_MAX 20u /* in one command; the next run names the next ones */
@@ -15,6 +16,17 @@ static const char *delete_command(const struct doctor *d, const struct es_archiv
         return cmd_doctor_text("esdb-archive delete -S %s --", d->store);
     return cmd_doctor_text("esdb-archive delete -S %s --archive %s --", d->store,
                            cmd_doctor_word(audit->places[place].where));
+}
+
+/* Returns the newest named backup that includes the archives of a location outside the store, or NULL. */
+static const struct doctor_backup *find_backup_of(const struct doctor *d, const char *where) {
+    const struct doctor_backup *newest = NULL;
+    if (fmt_begins(where, "exec:"))
+        return NULL;
+    for (const struct doctor_backup *b = d->backups; b < d->backups + d->backup_count; b++)
+        if (es_backup_has_outside_archives(b->where) && (!newest || b->end_position > newest->end_position))
+            newest = b;
+    return newest;
 }
 
 static enum loss loss_of(const struct es_audit_finding *f) {
@@ -40,13 +52,18 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
         return;
     if (count > 1)
         f.text = cmd_doctor_text("%s; esdb-archive verify lists %zu more", f.text, count - 1);
+    const struct doctor_backup *backup = audit->place_count > 1 ? find_backup_of(d, audit->places[place].where) : NULL;
     d->may_need_backup = true;
     f.loss = "if no copy is left anywhere, give up these events for good:";
     if (loss == DAMAGED_SPARE) {
         f.advice = "No event is lost: they are all elsewhere too, or were given up. Move the file out of that place.";
         f.loss = f.last_resort = NULL;
+    } else if (backup && (place > 0 || loss == MISSING)) {
+        f.advice = "Take what is lost from the backup, into the store's own directory:";
+        f.command = cmd_doctor_repair_command(d, backup);
     } else if (place > 0) {
-        f.advice = "Backups do not include this place. Put the file back from your own copy of it.";
+        f.advice = "Put the file back from your own copy of it. If you have a backup that was made with "
+                   "--with-archive, run esdb-doctor again with --backup WHERE.";
     } else if (d->is_node && d->backup_count == 0) {
         f.advice = "esdb-raftd fetches it if another node has it. Otherwise run esdb-doctor again with --backup WHERE.";
     } else {
@@ -161,10 +178,17 @@ static void report_contents(struct doctor *d, const struct es_archive_audit *aud
         if (p->present == 0)
             continue;
         const char *size = p->bytes > 0 ? cmd_doctor_text(" (%s)", cmd_doctor_size(p->bytes)) : "";
-        const char *where = i == 0 ? "the store" : cmd_doctor_text("%s, which no backup includes", p->where);
-        cmd_doctor_report(d, (struct doctor_finding){
-                                 DOCTOR_OK, .text = cmd_doctor_text(
-                                                "%s%s in %s", cmd_doctor_count(p->present, "archive"), size, where)});
+        struct doctor_finding f = {.state = DOCTOR_OK};
+        f.text = cmd_doctor_text("%s%s in %s", cmd_doctor_count(p->present, "archive"), size,
+                                 i == 0 ? "the store" : p->where);
+        if (i > 0 && fmt_begins(p->where, "exec:")) {
+            f.text = cmd_doctor_text("%s, which no backup includes", f.text);
+        } else if (i > 0 && !find_backup_of(d, p->where)) {
+            f.state = DOCTOR_NOTE;
+            f.text = cmd_doctor_text("%s, which no backup includes unless it is made with --with-archive", f.text);
+            f.advice = "If you have such a backup, name it with --backup WHERE.";
+        }
+        cmd_doctor_report(d, f);
     }
 }
 

@@ -1,6 +1,7 @@
 /* doctor_retention.c: whether the retention policies are applied, and what holds expired events back. */
 #include "cmd/doctor/doctor.h"
 #include "libcore/ops/overdue_events.h"
+#include "libcore/ops/unarchived_limits.h"
 
 /* Holding events back is what snapshots and subscriptions are meant to do, so this is only a note. */
 static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held reason) {
@@ -55,6 +56,24 @@ static void conclude(struct doctor *d, const esdb_plan *plan) {
                                          cmd_doctor_count(due, "expired event"), cmd_doctor_age(d->max_age_us)));
 }
 
+/* A job that passes --archive is correct, so this is only a note. Only that job knows the location. */
+static void report_unarchived(struct doctor *d) {
+    struct es_unarchived_limits found;
+    struct esdb_error err = {0};
+    const int rc = es_find_unarchived_limits(d->db, &found, &err);
+    if (rc != 0)
+        cmd_doctor_failed(d, rc, &err);
+    if (rc != 0 || !found.stream_id[0])
+        return;
+    struct doctor_finding f = {.state = DOCTOR_NOTE};
+    f.text = cmd_doctor_text("%s has archives and a limit, but no archive policy%s", found.stream_id,
+                             found.has_more ? "; the same goes for other streams" : "");
+    f.advice =
+        "A scavenge that is not told to archive removes its events for good. To have every scavenge archive them, "
+        "use esdb-stream set --archive=DIR PATTERN.";
+    cmd_doctor_report(d, f);
+}
+
 void cmd_doctor_retention(struct doctor *d) {
     struct esdb_retention policies;
     struct es_overdue overdue;
@@ -70,6 +89,7 @@ void cmd_doctor_retention(struct doctor *d) {
         report_held(d, plan, ESDB_HELD_BY_SUBSCRIPTION);
         report_held(d, plan, ESDB_HELD_BY_SNAPSHOT);
         conclude(d, plan);
+        report_unarchived(d);
     } else {
         cmd_doctor_failed(d, rc, &err);
     }

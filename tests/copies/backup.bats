@@ -679,3 +679,13 @@ active() {
     assert_equal "$(find shared -type f -links +1)" ''
     esdb-backup -q --verify shared
 }
+
+@test "the advice for a damaged log does not depend on the store's path" {
+    long=$PWD/$(printf 'x%.0s' {1..70})
+    esdb-init "$long"
+    printf '{"event_type":"A","data":"needle"}\n' | esdb-append -q -S "$long" a
+    echo '{"event_type":"A"}' | esdb-append -q -S "$long" a
+    LC_ALL=C sed -i s/needle/noodle/ "$long"/log/*.log
+    run -5 esdb-backup -S "$long" bk
+    assert_output --partial --from-backup
+}

@@ -253,6 +253,17 @@ fork_inside_archive() {
     assert_equal "$(ls cold/a)" 0-5.archive
 }
 
+@test "the doctor's advice brings back an archive that is damaged outside the store" {
+    backs_up_silently
+    truncate -s 100 cold/a/0-5.archive
+    run ! esdb-doctor --deep --backup bk
+    eval "$(grep -o 'esdb-verify --repair.*' <<<"$output")" || true # the damaged file is still there
+    run ! esdb-doctor --deep --backup bk
+    assert_output --partial 'Move the file out'
+    rm cold/a/0-5.archive
+    esdb-verify -q
+}
+
 @test "a person and the doctor are told what a backup without the option leaves out" {
     run -0 esdb-backup -q --strict bk
     assert_output ''
