@@ -4,7 +4,7 @@ load ../lib/load
 
 setup() {
     esdb_setup
-    new_store
+    new_store store --segment-size 64K
     mkdir cold
     esdb-stream set --archive="$PWD/cold" a
     add e{0..9}
@@ -209,12 +209,15 @@ END
     cmp cold/a/0-5.archive bk/archive/a/0-5.archive
 }
 
-# Goes on with a store that was restored to the time of e12, which is in the middle of the original's archive 6-14.
+# fork_inside_archive [OPTION]: goes on with a store that was restored to the time of e12, which is in the middle of the original's archive 6-14.
 fork_inside_archive() {
-    add e{10..15}
-    position=$(esdb-read a --json | jq 'select(.event_id == "e12").position')
+    add e{10..12}
+    events 1 marker | esdb-append -q
+    position=$(esdb-read marker --jq .position)
+    add e{13..15}
+    events 1000 filler | esdb-append -q --batch 100 # so that the scavenge compacts the segment
     keep 1
-    esdb-backup -q plain
+    esdb-backup -q "$@" plain
     esdb-backup -q restore --to "pos:$position" plain fork
     ESDB_STORE=$PWD/fork
     mkdir colder
@@ -234,7 +237,45 @@ fork_inside_archive() {
     follow_advice 'is lost'
     assert_events new e{0..12} f{0..3}
     esdb-verify -q ./new
+    esdb-doctor -q --deep ./new
     esdb-backup -q --strict -S ./new again
+}
+
+@test "a restore to a time cuts the backup's copy of such an archive, and the next backup prefers that part" {
+    fork_inside_archive --with-archive
+    keep 1
+    backs_up_silently
+    assert_copies 0-5.archive 13-15.archive 6-12.archive
+    restores_alone e{0..12} f{0..3}
+}
+
+@test "versions that a restore has skipped are not missed" {
+    for _ in {1..12}; do printf '%020000d\n' 0 | esdb-append -q --lines -t A a; done
+    position=$(esdb-read a --versions 12 --jq .position)
+    events 1000 filler | esdb-append -q --batch 100
+    keep 1
+    esdb-backup -q restore --to "pos:$position" "$ESDB_STORE" fork
+    ESDB_STORE=$PWD/fork
+    add f0 f1
+    assert [ "$(esdb-read a --id f0 --jq .version)" -gt 13 ]
+    keep 1 --archive="$PWD/cold"
+    mapfile -t ids < <(esdb-read a --with-archive --json | jq -r .event_id)
+    backs_up_silently
+    restores_alone "${ids[@]}"
+    follow_advice 'is lost'
+    assert_events new "${ids[@]}"
+    esdb-verify -q ./new
+    esdb-backup -q --strict -S ./new again
+}
+
+@test "a repair leaves an inherited archive where it is, and brings it back if it is lost" {
+    fork_inside_archive
+    backs_up_silently
+    run -0 esdb-verify -q --repair --from-backup bk
+    refute_output --partial 'not repaired'
+    rm cold/a/6-14.archive
+    esdb-verify -q --repair --from-backup bk
+    assert_events fork e{0..12} f{0..3}
 }
 
 @test "an inherited archive does not hide that the store's own is lost" {
@@ -267,7 +308,7 @@ fork_inside_archive() {
 @test "a person and the doctor are told what a backup without the option leaves out" {
     run -0 esdb-backup -q --strict bk
     assert_output ''
-    run -0 as_if_watched esdb-backup -q bk
+    run -0 env ESDB_CLIENT_WATCHED=1 esdb-backup -q bk
     assert_output --regexp "$PWD/cold .*--with-archive"
     run -0 esdb-doctor --backup bk
     assert_output --partial --with-archive
