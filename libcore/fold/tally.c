@@ -13,6 +13,7 @@
 #include "libcore/base/rfc3339.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
+#include "libcore/fold/tally_ahead.h"
 #include "libcore/fold/tally_values.h"
 #include "libcore/os/c_locale.h"
 #include "libcore/os/memory_budget.h"
@@ -276,7 +277,7 @@ static int count_values(esdb_tally *t, const struct es_tally_values *v, struct e
             rc = take_inputs(t, &t->group[n], v->position, inputs, err);
         if (rc < 0)
             return rc;
-        t->group[n].count++;
+        t->group[n].count += v->events;
     }
     return 0;
 }
@@ -292,18 +293,42 @@ int esdb_tally_add(esdb_tally *t, const struct esdb_event *e, struct esdb_error 
     return es_tally_add_prepared(t, e, (struct esdb_text){0}, err);
 }
 
-/* An event with a failure or a doubt is left to the reader's thread, which knows whether it counts. */
-static void prepare(const void *plan, void *state, const struct esdb_event *e, struct es_buffer *out) {
-    struct es_tally_cache *cache = state;
-    const size_t begin = out->len;
-    cache->mixed_types.is_found = false;
-    es_tally_evaluate((struct es_tally_plan *)plan, cache, e, out, NULL);
-    if (cache->mixed_types.is_found)
-        out->len = begin;
-}
+/* ---- summaries ---- */
 
 struct es_preparer es_tally_preparer(const esdb_tally *t) {
-    return (struct es_preparer){prepare, &t->plan, sizeof t->cache};
+    return es_tally_ahead(&t->plan);
+}
+
+bool es_tally_has_statistics(const esdb_tally *t) {
+    return t->plan.statistics > 0;
+}
+
+/* Order matters to statistics, to the first event of a group, and to the warning about paddings. */
+static bool only_raises_counts(const esdb_tally *t, struct esdb_text summary) {
+    while (summary.len > 0) {
+        struct esdb_text inputs, keys;
+        const struct es_tally_values v = es_tally_next_values(&summary, &inputs, &keys);
+        if (!es_tally_values_are_plain(&v))
+            return false;
+        for (uint32_t n; keys.len > 0;)
+            if (!has_group(t, es_tally_next_key(&keys), &n))
+                return false;
+    }
+    return t->paddings.len == 0;
+}
+
+bool es_tally_accepts_summary(const esdb_tally *t, struct esdb_text summary, bool is_next) {
+    return t->count > 0 && t->deferred.len == 0 && (is_next || only_raises_counts(t, summary));
+}
+
+int es_tally_add_summary(esdb_tally *t, struct esdb_text summary, struct esdb_error *err) {
+    int rc = 0;
+    while (rc == 0 && summary.len > 0) {
+        struct esdb_text inputs, keys;
+        const struct es_tally_values v = es_tally_next_values(&summary, &inputs, &keys);
+        rc = count_values(t, &v, inputs, keys, err);
+    }
+    return rc;
 }
 
 /* ---- results ---- */
@@ -572,8 +597,8 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
     char digits[ES_NUMBER_ROOM];
     struct esdb_text rest = *lines, number = {digits, (size_t)(es_number_print(digits, position) - digits)};
     const char *end = lines->len > 0 ? memchr(lines->at, '\n', lines->len) : NULL;
-    if (!end || !fmt_text_skip(&rest, "{\"position\":") || rest.len <= number.len ||
-        memcmp(rest.at, number.at, number.len) != 0 || rest.at[number.len] != ',')
+    if (!end || !fmt_text_skip(&rest, "[") || rest.len <= number.len || memcmp(rest.at, number.at, number.len) != 0 ||
+        rest.at[number.len] != ',')
         return false;
     *out = (struct esdb_text){lines->at, (size_t)(end - lines->at)};
     *lines = (struct esdb_text){end + 1, lines->len - out->len - 1};
@@ -582,19 +607,19 @@ static bool take_result(struct esdb_text *lines, uint64_t position, struct esdb_
 
 static int count_result(esdb_tally *t, const struct es_tally_values *v, struct esdb_text inputs, struct esdb_text keys,
                         struct esdb_text line, struct esdb_error *err) {
-    struct esdb_text key = es_tally_next_key(&keys).bytes, objects = {0}, object;
+    struct esdb_text key = es_tally_next_key(&keys).bytes, elements = {0}, element;
     struct fmt_json_walk w;
     es_buffer_clear(&t->inputs);
     if (es_buffer_add_text(&t->inputs, inputs) < 0)
         return es_fail(err, -ENOMEM, "tally");
-    int rc = es_tally_read_result(&t->plan, v, line, &t->inputs, &objects, err);
+    int rc = es_tally_read_result(&t->plan, v, line, &t->inputs, &elements, err);
     if (rc < 0)
         return rc;
-    for (fmt_json_walk_init(&w, objects); rc == 0 && fmt_json_element(&w, &object);) {
-        if (*object.at != '{')
+    for (fmt_json_walk_init(&w, elements); rc == 0 && fmt_json_element(&w, &element);) {
+        if (t->plan.key_expressions != 1 && *element.at != '{')
             return es_tally_fail_at(v->position, ES_TALLY_UNMATCHED, err);
         es_buffer_clear(&t->current);
-        if (es_tally_complete_key(&t->plan, key, object, &t->current) < 0)
+        if (es_tally_complete_key(&t->plan, key, element, &t->current) < 0)
             return es_fail(err, -ENOMEM, "tally");
         rc = count_values(t, v, es_buffer_text(&t->inputs), es_buffer_text(&t->current), err);
     }

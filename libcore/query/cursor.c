@@ -422,6 +422,7 @@ static bool show_notice(struct esdb_cursor *c, const struct fmt_event *e, uint64
            es_stream_filter_wants(&c->streams, out->stream_id);
 }
 
+/* cursor_summary.c decides the same for many events at once. */
 static bool wanted(struct esdb_cursor *c, const struct fmt_event *e, uint64_t position) {
     if (!is_in_range(c, e, position) || e->version < c->from_version || e->version > c->to_version ||
         e->flags & FMT_EVENT_ERASED || (c->present && is_gone(c->present, e)))
@@ -528,6 +529,8 @@ static int next_candidate(void *context, struct esdb_event *out, enum es_verdict
         if (kept)
             *verdict = confirm_kept(c, kept, out);
         else if ((rc = es_filter_apply(&c->filter, out, verdict, err)) < 0)
+            return rc;
+        if (c->filter.heir && (rc = es_look_back_result(&c->filter, err)) < 0)
             return rc;
         if (*verdict != ES_VERDICT_NO)
             return 0;
