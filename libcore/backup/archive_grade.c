@@ -92,9 +92,12 @@ int es_archive_grade(const struct es_archive_grader *g, esdb_archive *a, const s
     es_drop_cache(fd);
     int rc = es_archive_unpack(&reading, &m, err);
     struct es_graded_archive x = {ES_GRADE_FOREIGN, *e, m.last_position};
-    if (rc == 0 && es_archive_owner_by(a->db, &m) == ES_ARCHIVE_OWN)
+    enum es_archive_owner owner;
+    if (rc == 0)
+        rc = es_archive_decide_owner(a->db, &m, &owner, err);
+    if (rc == 0 && owner == ES_ARCHIVE_OWN)
         x.grade = ES_GRADE_CURRENT;
-    else if (rc == 0 && es_archive_is_of(a->db, &m))
+    else if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY)
         rc = find_shared_versions(a, &x, err);
     es_archive_manifest_release(&m);
     if (rc < 0)

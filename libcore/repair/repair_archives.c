@@ -21,7 +21,7 @@ struct copying {
     struct es_buffer left_out;     /* struct es_version_range, each of one version */
 };
 
-/* The archive is of this history, or it is not used. So a version identifies an event. */
+/* The archive is of this history, or the draft is not used. So a version identifies an event. */
 static int take_event(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct copying *c = context;
     const struct es_tombstones *tombstones = c->rules->tombstones;
@@ -92,8 +92,16 @@ static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error 
     return es_pass_on(err, rc, &why);
 }
 
+/* An inherited archive may be the only copy of the events before a fork. It is taken whole or not at all, since a rewritten one would
+ * claim this history. */
+static bool is_usable_across_fork(const struct copying *c) {
+    esdb *db = c->rules->db;
+    return c->left_out.len == 0 && es_archive_is_of(db, &c->old) &&
+           c->old.first_position < es_archive_common_end(db, &c->old, NULL);
+}
+
 static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own, const struct es_archive_entry *e,
-                        int fd, struct esdb_error *err) {
+                        int fd, bool may_span_fork, struct esdb_error *err) {
     struct copying c = {.rules = rules, .entry = e};
     struct esdb_error why = {0};
     int rc = es_draft_begin(&c.draft, own, ES_ARCHIVE_STREAM(e), &why);
@@ -101,7 +109,8 @@ static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own,
         rc = es_archive_load_file(fd, e->key, take_event, &c, &c.old, &why);
     if (rc == ESDB_ECORRUPT)
         es_fail(err, rc, "the backup's copy is damaged, too");
-    if (rc == 0 && es_archive_owner_by(own->db, &c.old) != ES_ARCHIVE_OWN)
+    if (rc == 0 && es_archive_owner_by(own->db, &c.old) != ES_ARCHIVE_OWN &&
+        !(may_span_fork && is_usable_across_fork(&c)))
         rc = es_fail(err, ESDB_EHISTORY, "the backup's copy belongs to another history");
     if (rc == 0)
         rc = save(&c, own, fd, err);
@@ -165,12 +174,15 @@ static bool is_damaged(const struct folder *f, const char *key) {
 }
 
 /* Returns 1 if the store needs an archive of the backup, 0, or an error. */
-static int is_wanted(const struct folder *f, const struct es_archive_entry *e, struct esdb_error *err) {
+static int is_wanted(const struct es_repairing *r, const struct folder *f, const struct es_archive_entry *e,
+                     struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     if (es_archive_is_closed(f->rules.tombstones, ES_ARCHIVE_STREAM(e)) || es_archive_is_deleted(&f->rules, e))
         return 0;
     if (is_damaged(f, e->key))
         return examine(f->own, e->key, NULL) == ESDB_ECORRUPT; /* or another of the backup's has replaced it */
+    if (r->has_outside_archives)
+        return es_archive_is_needed(&f->intact, &f->rules, e);
     if (!es_archive_is_in_use(&f->rules, e) || !es_coverage_lacks(&f->intact, &f->rules, e))
         return 0;
     const int rc = es_tombstones_of(f->own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, err);
@@ -184,7 +196,10 @@ static int repair_archive(struct es_repairing *r, struct folder *f, const struct
     int fd = es_backup_get_archive(&r->backup, e->key, err);
     if (fd < 0)
         return fd;
-    const int rc = copy_archive(&f->rules, f->own, e, fd, &why);
+    struct es_archive_entry beginning = *e;
+    beginning.to = e->from;
+    const bool may_span_fork = r->has_outside_archives && es_coverage_lacks(&f->intact, &f->rules, &beginning);
+    const int rc = copy_archive(&f->rules, f->own, e, fd, may_span_fork, &why);
     es_close(&fd);
     if (rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY) {
         es_notice("%s/%s: not repaired: %s", f->own->where, e->key, why.text);
@@ -194,6 +209,8 @@ static int repair_archive(struct es_repairing *r, struct folder *f, const struct
         return es_pass_on(err, rc, &why);
     r->repaired++;
     es_notice("%s/%s: repaired from the backup", f->own->where, e->key);
+    if (may_span_fork && examine(f->own, e->key, NULL) == ESDB_EHISTORY) /* its key promises too much */
+        return 0;
     snprintf(line, sizeof line, "%s\n", e->key);
     return es_coverage_add(&f->intact, f->own->db, fmt_text(line), err);
 }
@@ -212,7 +229,7 @@ static int repair_folder(struct es_repairing *r, esdb *db, struct esdb_text keys
     if (rc == 0 && r->has_outside_archives)
         rc = examine_outside(&f, keys, err);
     while (rc == 0 && es_key_list_next(&keys, &e)) {
-        rc = is_wanted(&f, &e, err);
+        rc = is_wanted(r, &f, &e, err);
         if (rc == 1)
             rc = repair_archive(r, &f, &e, err);
     }

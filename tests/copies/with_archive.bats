@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # esdb-backup --with-archive: backups that include the archives in directories outside the store.
+# shellcheck disable=SC2030,SC2031 # each test has its own ESDB_STORE
 load ../lib/load
 
 setup() {
