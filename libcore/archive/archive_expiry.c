@@ -59,12 +59,14 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
         return KEPT;
     const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);
     const bool is_read = rc == 0 || rc == -ECANCELED;
-    const bool is_own = is_read && es_archive_owner_by(x->location->db, m) == ES_ARCHIVE_OWN;
-    const bool is_of_other_history = rc == 0 && !is_own && es_archive_is_of(x->location->db, m);
+    enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
+    const int decided = is_read ? es_archive_decide_owner(x->location->db, m, &owner, err) : 0;
     const struct es_old_archive old = {e, m->last_position, m->last_epoch_us, false};
     es_archive_manifest_release(&r.manifest);
 
-    if (is_of_other_history && es_buffer_add(&x->of_other_history, &old, sizeof old) < 0)
+    if (decided < 0)
+        return decided;
+    if (rc == 0 && owner == ES_ARCHIVE_OF_OTHER_HISTORY && es_buffer_add(&x->of_other_history, &old, sizeof old) < 0)
         return es_fail(err, -ENOMEM, "archives");
     if (!may_expire || (is_spared && !is_read))
         return KEPT;
@@ -72,7 +74,7 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
         x->on_unread(x->context, e->key, &why);
     else if (!is_read && rc != ESDB_ENOTFOUND)
         return es_pass_on(err, rc, &why);
-    if (!is_own)
+    if (owner != ES_ARCHIVE_OWN)
         return KEPT;
     if (rc == -ECANCELED)
         return YOUNG;

@@ -31,6 +31,7 @@ static bool has_left_log(esdb *db, const struct es_archive_manifest *m) {
 
 int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err) {
     struct es_archive_manifest m;
+    enum es_archive_owner owner;
     es_drop_cache(fd);
     int rc = es_archive_load_file(fd, key, NULL, NULL, &m, err);
     if (rc == 0 && !es_archive_is_of(db, &m) && has_left_log(db, &m))
@@ -38,7 +39,9 @@ int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_po
     if (rc == 0)
         rc = es_archive_check_history(db, key, &m, err);
     if (rc == 0)
-        *last_position = es_archive_owner_by(db, &m) == ES_ARCHIVE_OWN ? m.last_position : 0;
+        rc = es_archive_decide_owner(db, &m, &owner, err);
+    if (rc == 0)
+        *last_position = owner == ES_ARCHIVE_OWN ? m.last_position : 0;
     es_archive_manifest_release(&m);
     return rc;
 }

@@ -88,7 +88,10 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
 /* An archive that was written after the stop belongs to the store only for earlier events that compaction has taken
  * from the log. */
 static int copy_until_stop(struct source *s, struct esdb_error *err) {
-    const enum es_archive_owner owner = es_archive_owner_by(s->x->from, &s->m);
+    enum es_archive_owner owner;
+    int rc = es_archive_decide_owner(s->x->from, &s->m, &owner, err);
+    if (rc < 0)
+        return rc;
     if (owner == ES_ARCHIVE_OF_OTHER_STORE) /* no erasure would reach it */
         return 0;
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
@@ -97,7 +100,7 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
     uint64_t intact = 0;
     if (es_buffer_add(s->x->lengths, &length, sizeof length) < 0)
         return es_fail(err, -ENOMEM, "%s", s->key);
-    int rc = s->before > 0 ? es_intact_from(s->x->from, s->x->to, ES_ARCHIVE_STREAM(&s->m), &intact, err) : 0;
+    rc = s->before > 0 ? es_intact_from(s->x->from, s->x->to, ES_ARCHIVE_STREAM(&s->m), &intact, err) : 0;
     s->before = MIN(s->before, intact);
     if (rc < 0 || s->before <= s->m.from)
         return rc;

@@ -71,11 +71,16 @@ static int save_file(const struct copying *c, esdb_archive *own, int fd, struct 
 /* Returns 0 if the archive is intact and belongs to this history. ESDB_ENOTFOUND, ESDB_ECORRUPT, ESDB_EHISTORY. */
 static int examine(esdb_archive *own, const char *key, struct esdb_error *err) {
     struct es_archive_manifest m = {0};
+    enum es_archive_owner owner;
     int rc = es_archive_load(own, key, NULL, NULL, &m, err);
-    if (rc == 0 && es_archive_owner_by(own->db, &m) != ES_ARCHIVE_OWN)
+    if (rc == -EIO)
+        rc = ESDB_ECORRUPT;
+    if (rc == 0)
+        rc = es_archive_decide_owner(own->db, &m, &owner, err);
+    if (rc == 0 && owner != ES_ARCHIVE_OWN)
         rc = es_fail(err, ESDB_EHISTORY, "an archive of another store or history is in its place");
     es_archive_manifest_release(&m);
-    return rc == -EIO ? ESDB_ECORRUPT : rc;
+    return rc;
 }
 
 /* Replaces only what is damaged. */
@@ -104,13 +109,15 @@ static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own,
                         int fd, bool may_span_fork, struct esdb_error *err) {
     struct copying c = {.rules = rules, .entry = e};
     struct esdb_error why = {0};
+    enum es_archive_owner owner;
     int rc = es_draft_begin(&c.draft, own, ES_ARCHIVE_STREAM(e), &why);
     if (rc == 0)
         rc = es_archive_load_file(fd, e->key, take_event, &c, &c.old, &why);
     if (rc == ESDB_ECORRUPT)
         es_fail(err, rc, "the backup's copy is damaged, too");
-    if (rc == 0 && es_archive_owner_by(own->db, &c.old) != ES_ARCHIVE_OWN &&
-        !(may_span_fork && is_usable_across_fork(&c)))
+    if (rc == 0)
+        rc = es_archive_decide_owner(own->db, &c.old, &owner, err);
+    if (rc == 0 && owner != ES_ARCHIVE_OWN && !(may_span_fork && is_usable_across_fork(&c)))
         rc = es_fail(err, ESDB_EHISTORY, "the backup's copy belongs to another history");
     if (rc == 0)
         rc = save(&c, own, fd, err);
