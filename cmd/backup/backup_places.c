@@ -2,7 +2,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "format/system_streams.h"
@@ -32,8 +31,6 @@ static void advise_relocation(esdb *db, const char *store) {
     char own[PATH_MAX + sizeof "/archive"];
     struct es_locations list;
     snprintf(own, sizeof own, "%s/archive", store);
-    if (access(own, F_OK) != 0)
-        return;
     (void)es_locations_load(db, NULL, &list, NULL);
     for (ES_EACH(es_location, l, list.all))
         if (l->kind == ES_LOCATION_POLICY || l->kind == ES_LOCATION_FORMER)

@@ -142,6 +142,8 @@ int es_restore_archives(struct es_restored_archives *x, struct esdb_error *err) 
         return rc;
     if (esdb_archive_open(x->from, NULL, ESDB_READ, &from, &why) < 0 || es_key_list_of(from, &list, &why) < 0)
         rc = report_loss(x, why.text);
+    if (rc == 0 && x->manifest->with_archive) /* even without archives, lost directories are relocated to it */
+        rc = es_archive_make(to, err);
     for (struct esdb_text keys = es_buffer_text(&list); rc == 0 && es_key_list_next(&keys, &e);) {
         listed += es_manifest_find_archive(x->manifest, e.key) != NULL;
         rc = take_one(x, from, to, e.key, err);

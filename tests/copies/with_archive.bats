@@ -333,3 +333,13 @@ fork_inside_archive() {
     run -0 esdb-doctor
     refute_output --partial 'no archive policy'
 }
+
+@test "the advice for a lost directory also works if all archives have expired" {
+    esdb-archive delete -q --before 2200-01-01T00:00:00Z a
+    backs_up_silently
+    rm -r cold
+    esdb-backup restore bk new 2>advice
+    follow_advice 'is lost'
+    ESDB_STORE=$PWD/new keep 1
+    esdb-verify -q ./new
+}
