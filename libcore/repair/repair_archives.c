@@ -5,8 +5,11 @@
  * are left out before anything is written to the store. */
 #include <stdio.h>
 
+#include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_links.h"
+#include "libcore/archive/archive_policy_places.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/repair/repair_steps.h"
@@ -172,6 +175,33 @@ static int examine_outside(struct folder *f, struct esdb_text keys, struct esdb_
     return rc;
 }
 
+static bool needs_any(const struct folder *f, struct esdb_text keys) {
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (es_archive_is_needed(&f->intact, &f->rules, &e))
+            return true;
+    return false;
+}
+
+/* Only the user knows whether such a directory is lost, or its disk merely is not mounted. */
+static int warn_of_unsearched(esdb *db, struct esdb_error *err) {
+    struct es_locations list;
+    const int rc = es_locations_load(db, NULL, &list, err);
+    for (ES_EACH(es_location, l, list.all)) {
+        struct esdb_error why = {0};
+        esdb_archive *a = NULL;
+        if (l->kind == ES_LOCATION_OWN || l->kind == ES_LOCATION_COMMAND)
+            continue;
+        if (es_archive_open_checked(db, l->where, ESDB_READ, &a, &why) < 0 || es_archive_check_mounted(a, &why) < 0)
+            es_warn(ES_WARN_MISSING_ARCHIVES,
+                    "a directory was not searched, so its archives count as lost and are copied into the store: %s",
+                    why.text);
+        esdb_archive_close(a);
+    }
+    es_locations_release(&list);
+    return rc;
+}
+
 static bool is_damaged(const struct folder *f, const char *key) {
     struct es_archive_entry e;
     for (struct esdb_text rest = es_buffer_text(&f->damaged); es_key_list_next(&rest, &e);)
@@ -235,6 +265,8 @@ static int repair_folder(struct es_repairing *r, esdb *db, struct esdb_text keys
         rc = es_archive_rules_load(db, &f.rules, err);
     if (rc == 0 && r->has_outside_archives)
         rc = examine_outside(&f, keys, err);
+    if (rc == 0 && r->has_outside_archives && needs_any(&f, keys))
+        rc = warn_of_unsearched(db, err);
     while (rc == 0 && es_key_list_next(&keys, &e)) {
         rc = is_wanted(r, &f, &e, err);
         if (rc == 1)

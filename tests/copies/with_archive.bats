@@ -343,3 +343,11 @@ fork_inside_archive() {
     ESDB_STORE=$PWD/new keep 1
     esdb-verify -q ./new
 }
+
+@test "a repair warns before it takes a directory for lost" {
+    backs_up_silently
+    mv cold away
+    run esdb-verify -q --repair --from-backup bk
+    assert_line --index 0 --regexp "warning: .*count as lost.*$PWD/cold"
+    assert_events store e{0..9}
+}
