@@ -25,9 +25,6 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
  * *reason_to_keep becomes NULL if the file may be overwritten, and otherwise a static text that says what it is. */
 int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep);
 
-/* Gives the file the first free name FILE.kept-N, and warns of that. Returns 0 or -errno. */
-int cmd_backup_keep_earlier_tar(const char *file, const char *reason);
-
 /* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed.
  * Returns the time for es_note_backup(). */
 uint64_t cmd_backup_begin(esdb *db);

@@ -25,6 +25,7 @@ struct archive {
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
+    bool keeps_earlier;
     struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
 
@@ -87,6 +88,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     const bool with_archive = cmd_has("with-archive");
     const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
                                               .with_archive = with_archive,
+                                              .keeps_earlier = &a->keeps_earlier,
                                               .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
@@ -153,6 +155,17 @@ static void remove_on_signal(const char *temporary) {
             signal(signals[i], SIG_IGN);
 }
 
+/* Sets the file aside if there is a reason, or the new backup gives one. Returns 0 or -errno. */
+static int keep_earlier(const struct archive *a, const char *file, const char *reason) {
+    struct stat st;
+    if (!reason && a->keeps_earlier && lstat(file, &st) == 0 && S_ISREG(st.st_mode))
+        reason = ES_MAY_HAVE_LACKING_EVENTS;
+    if (!reason)
+        return 0;
+    const int rc = es_keep_earlier_backup(AT_FDCWD, file, reason);
+    return rc < 0 ? rc : es_sync_parent(file);
+}
+
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
     char temporary[PATH_MAX], directory[PATH_MAX];
     struct esdb_error err = {0};
@@ -173,8 +186,8 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     if (status == 0)
         rc = fsync(a->fd) == 0 ? 0 : -errno;
     unfinished = NULL; /* after the sync, which is long enough to be interrupted */
-    if (rc == 0 && reason_to_keep)
-        rc = cmd_backup_keep_earlier_tar(file, reason_to_keep);
+    if (rc == 0)
+        rc = keep_earlier(a, file, reason_to_keep);
     rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
     if (rc < 0 && status == 0) {
         cmd_message("%s: %s", file, strerror(-rc));

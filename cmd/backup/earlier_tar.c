@@ -105,19 +105,3 @@ int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason
     es_close(&fd);
     return status;
 }
-
-int cmd_backup_keep_earlier_tar(const char *file, const char *reason) {
-    char kept[PATH_MAX + sizeof ".kept-4294967295"];
-    struct stat st;
-    unsigned number = 0;
-    do
-        snprintf(kept, sizeof kept, "%s.kept-%u", file, ++number);
-    while (lstat(kept, &st) == 0);
-    if (errno != ENOENT)
-        return -errno;
-    const int rc = es_renameat(AT_FDCWD, file, kept);
-    if (rc < 0)
-        return rc;
-    es_warn(ES_WARN_REPLACED_BACKUP, "%s: was %s; it is kept as %s", file, reason, kept);
-    return es_sync_parent(kept);
-}

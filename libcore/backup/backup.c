@@ -372,6 +372,13 @@ static int fill(struct backup *b) {
     return rc < 0 ? fail(b, rc, "writing the backup") : 0;
 }
 
+static int commit(struct backup *b) {
+    if (!b->from.r.incremental || !b->from.keeps_earlier)
+        return es_new_directory_commit(&b->place, b->from.r.incremental, b->err);
+    const int rc = es_keep_earlier_backup(b->place.parent, b->place.name, ES_MAY_HAVE_LACKING_EVENTS);
+    return rc < 0 ? fail(b, rc, "setting the earlier backup aside") : es_new_directory_commit(&b->place, false, b->err);
+}
+
 static int attempt(esdb *db, const char *target, const struct es_backup_request *request,
                    struct esdb_backup_result *out, bool *overtaken, struct esdb_error *err) {
     struct backup b = {.db = db, .err = err, .log = -1, .tables = -1, .old = -1, .old_log = -1};
@@ -388,7 +395,7 @@ static int attempt(esdb *db, const char *target, const struct es_backup_request 
         es_close(&b.log);
         es_close(&b.old_log);
         if (rc == 0)
-            rc = es_new_directory_commit(&b.place, b.from.r.incremental, err);
+            rc = commit(&b);
         if (rc < 0)
             es_new_directory_abort(&b.place);
         else

@@ -182,8 +182,11 @@ static int visit_all(struct gathering *g) {
 
 /* ---- the result ---- */
 
-static int note_lacking(void *lacking, const struct es_archive_gap *gap, struct esdb_error *err) {
-    return es_buffer_printf(lacking, "%s\n", gap->versions.key) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+/* Events that were archived after the earlier backup was made may still be in its log. */
+static int note_lacking(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct gathering *g = context;
+    g->from->keeps_earlier |= !g->sink->was || gap->position >= g->sink->was->end_position;
+    return es_buffer_printf(&g->lacking, "%s\n", gap->versions.key) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
 }
 
 static bool has_changed(const struct es_archive_rules *then, const struct es_archive_rules *now,
@@ -226,8 +229,7 @@ static void warn_of(enum es_warning w, const char *problem, const struct es_buff
 static const char *flaw_of(const struct gathering *g) {
     if (g->lacking.len > 0 && g->has_unsearched_location)
         return "the backup has the whole log, but lacks archived events; make their directory available, or, if they "
-               "are on "
-               "tape or behind a command, back up to a new target without --with-archive";
+               "are on tape or behind a command, back up to a new target without --with-archive";
     if (g->lacking.len > 0)
         return ES_LACKS_ARCHIVES "; if you keep them on tape, back up to a new target without --with-archive";
     if (g->unerased.len > 0)
@@ -267,7 +269,7 @@ int es_backup_all_archives(struct es_backup_source *s, const struct es_archive_s
     for (g.accepted = ES_GRADE_CURRENT; rc == 0 && g.has_passed_over && g.accepted < ES_GRADE_FOREIGN; g.accepted++)
         rc = visit_all(&g);
     if (rc == 0)
-        rc = es_coverage_each_gap(&g.have, &g.grader.rules, s->end.position, note_lacking, &g.lacking, err);
+        rc = es_coverage_each_gap(&g.have, &g.grader.rules, s->end.position, note_lacking, &g, err);
     if (rc == 0)
         rc = report(&g);
     es_buffer_release(&g.obstacles);

@@ -20,8 +20,9 @@ struct es_backup_source {
     struct es_log_end end;
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
-    const char *flaw;  /* static text: why the backup is incomplete; NULL: it is not */
-    int listing_error; /* why the store has not listed the end */
+    const char *flaw;   /* static text: why the backup is incomplete; NULL: it is not */
+    bool keeps_earlier; /* an earlier backup may have archived events that this one lacks */
+    int listing_error;  /* why the store has not listed the end */
 };
 
 /* Call es_backup_finish() in any case. */

@@ -161,6 +161,8 @@ int es_backup_tar(esdb *db, const char *name, int (*write)(void *context, const 
     int rc = es_backup_begin(&s.from, db, request, err);
     if (rc == 0)
         rc = put_all(&s);
+    if (request->keeps_earlier)
+        *request->keeps_earlier = s.from.keeps_earlier;
     return es_backup_finish(&s.from, rc, out, err);
 }
 

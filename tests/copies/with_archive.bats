@@ -351,3 +351,24 @@ fork_inside_archive() {
     assert_line --index 0 --regexp "warning: .*count as lost.*$PWD/cold"
     assert_events store e{0..9}
 }
+
+@test "the earlier backup is kept, once, if its log has the events of a lost archive" {
+    backs_up_silently
+    keep 1
+    rm cold/a/6-8.archive
+    run -9 esdb-backup -q bk/
+    assert_output --partial 'kept as bk.kept-1'
+    run -9 esdb-backup -q bk
+    assert_not_exists bk.kept-2
+    esdb-backup -q restore bk.kept-1 new
+    assert_events new e{0..9}
+}
+
+@test "a tar file that lacks archives does not overwrite the earlier one" {
+    esdb-backup -q --with-archive --tar bk.tar --name bk
+    rm -r cold
+    run -9 esdb-backup -q --with-archive --tar bk.tar
+    run -9 esdb-backup -q --with-archive --tar first.tar
+    tar -xf bk.tar.kept-1
+    restores_alone e{0..9}
+}
