@@ -4,6 +4,7 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_fork.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
@@ -205,6 +206,7 @@ int es_archive_check_history(esdb *db, const char *key, const struct es_archive_
         return 0;
     const bool spans_fork = m->first_position < es_archive_common_end(db, m, NULL);
     struct es_archive_rules rules;
+    struct es_archive_fork fork;
     struct es_coverage others = {0};
     struct foreign_versions foreign = {ES_ARCHIVE_STREAM(m), spans_fork ? m->to : m->from, m->to, &rules.notes};
     esdb_archive *own = NULL;
@@ -213,6 +215,10 @@ int es_archive_check_history(esdb *db, const char *key, const struct es_archive_
         rc = esdb_archive_open(db, NULL, ESDB_READ, &own, err);
     if (rc == 0)
         rc = es_coverage_add_others(&others, own, key, err);
+    if (rc == 0)
+        rc = es_archive_fork_find(db, m, &fork, err);
+    if (rc == 0) /* the store has no other archive of the versions that a restore has skipped */
+        rc = es_archive_fork_cover(db, &fork, foreign.stream, (struct es_version_range){m->from, m->to}, &others, err);
     if (rc == 0)
         rc = es_coverage_each_gap(&others, &rules, UINT64_MAX, stop_if_hidden, &foreign, err);
     if (rc == ESDB_END)
