@@ -2,10 +2,6 @@
  *
  * The manifest is at the end of the archive, which is expensive to reach if that is compressed. But the first file, store.yaml,
  * notes the last frame too, and normally the store confirms it. Only otherwise is the archive compared as a directory would be. */
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cmd/backup/backup_actions.h"
@@ -13,7 +9,6 @@
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
-#include "libcore/os/replace.h"
 
 /* Returns whether the archive notes its last frame. Those of esdb 0.4 do not. */
 static bool read_noted_end(struct cmd_tar_reader *r, struct es_listed_end *out) {

@@ -24,11 +24,11 @@ __attribute__((format(printf, 3, 4))) static void tell(struct report *r, bool is
         r->stopped = r->o->finding(r->o->context, &f);
 }
 
-static void tell_places(struct report *r, const struct es_audit_request *request,
+static void tell_places(struct report *r, bool needs_no_other_place, const struct es_audit_request *request,
                         const struct es_archive_audit *audit) {
     for (size_t i = 0; i < audit->place_count; i++) {
         const struct es_audit_place *p = &audit->places[i];
-        if (p->state == ES_PLACE_NOT_CHECKED)
+        if (p->state == ES_PLACE_NOT_CHECKED && !needs_no_other_place)
             tell(r, false, "not checked: the archives in %s; use esdb-archive verify --archive=WHERE", p->where);
         else if (p->state == ES_PLACE_UNREACHABLE)
             es_fail(&r->failure, ESDB_EUNAVAILABLE, "archives cannot be reached: %s", p->why.text);
@@ -68,7 +68,8 @@ int es_archives_verify(esdb *db, const struct es_audit_request *request, bool ex
     const bool has_other_faults = r->damaged > 0 || r->derived > 0; /* which explain that the log cannot be read */
     const int rc = es_archive_audit(db, request, &audit, &why);
     tell_findings(&report, &audit, expects_all);
-    tell_places(&report, request, &audit);
+    const bool is_complete_backup = db->settings.backup && rc == 0 && audit.finding_count == 0;
+    tell_places(&report, is_complete_backup, request, &audit);
     if (es_is_shortage(rc))
         es_fail(&report.failure, rc, "%s: the archives were not checked", db->path);
     else if (rc < 0 && (!has_other_faults || has_own_folder(db)))

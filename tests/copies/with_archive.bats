@@ -372,3 +372,12 @@ fork_inside_archive() {
     tar -xf bk.tar.kept-1
     restores_alone e{0..9}
 }
+
+@test "a check of the backup names an outside directory only if the backup needs it" {
+    esdb-backup -q bk
+    run -0 esdb-backup -q --verify bk
+    assert_output --partial 'not checked'
+    backs_up_silently
+    run -0 esdb-backup -q --verify bk
+    assert_output ''
+}
