@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "libcore/archive/archive_audit.h"
-#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_fork.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
@@ -85,6 +85,20 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
     return rc;
 }
 
+/* Only an archive of the abandoned history shows that the versions which an earlier restore has skipped are not lost. */
+static int copy_if_skipped(const struct source *s, struct esdb_error *err) {
+    const struct es_version_range versions = {s->m.from, s->m.to};
+    struct es_archive_fork fork;
+    struct es_coverage skipped = {0};
+    int rc = es_archive_fork_find(s->x->from, &s->m, &fork, err);
+    if (rc == 0)
+        rc = es_archive_fork_cover(s->x->to, &fork, ES_ARCHIVE_STREAM(&s->m), versions, &skipped, err);
+    if (rc == 0 && skipped.ranges.len > 0)
+        rc = copy_whole(s, err);
+    es_coverage_release(&skipped);
+    return rc;
+}
+
 /* An archive that was written after the stop belongs to the store only for earlier events that compaction has taken
  * from the log. */
 static int copy_until_stop(struct source *s, struct esdb_error *err) {
@@ -95,7 +109,7 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
     if (owner == ES_ARCHIVE_OF_OTHER_STORE) /* no erasure would reach it */
         return 0;
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-        return s->before > 0 ? copy_whole(s, err) : 0;
+        return s->before > 0 ? copy_whole(s, err) : copy_if_skipped(s, err);
     const struct es_stream_length length = {fmt_checksum(s->m.stream, s->m.stream_len), s->before, s->later};
     uint64_t intact = 0;
     if (es_buffer_add(s->x->lengths, &length, sizeof length) < 0)
