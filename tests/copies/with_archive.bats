@@ -381,3 +381,23 @@ fork_inside_archive() {
     run -0 esdb-backup -q --verify bk
     assert_output ''
 }
+
+@test "inherited archives of skipped versions are neither damage nor missed after a restore to a time" {
+    for _ in {1..7}; do
+        printf '%033000d\n' 0 0 0 0 | esdb-append -q --batch 1 --lines -t A a
+        events 1 marker | esdb-append -q
+        seq 2 | esdb-append -q --batch 1 --lines -t A a
+        keep 1
+    done
+    esdb-backup -q restore --to "pos:$(esdb-read marker --versions 5 --jq .position)" "$ESDB_STORE" first
+    esdb-backup -q restore --to "pos:$(esdb-read marker --versions 2 --jq .position)" first fork
+    ESDB_STORE=$PWD/fork
+    add f0 f1
+    backs_up_silently
+    rm -r cold
+    esdb-backup restore --to "pos:$(esdb-read a --id f0 --jq .position)" bk new 2>advice
+    follow_advice 'is lost'
+    esdb-verify -q ./new
+    run -0 esdb-read -S ./new a --with-archive --count
+    assert_output 27
+}
