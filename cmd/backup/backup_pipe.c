@@ -12,6 +12,7 @@
 
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
+#include "cmd/select/archive_option.h"
 #include "libcore/base/status.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
@@ -24,6 +25,7 @@ struct archive {
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
+    bool keeps_earlier;
     struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
 
@@ -42,10 +44,10 @@ static int put_compressed(void *context, const void *bytes, size_t len) {
     return cmd_compressor_add(&a->compressor, bytes, len);
 }
 
-static int write_tar(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+static int write_tar(esdb *db, struct archive *a, const char *name, const struct es_backup_request *request,
                      struct esdb_backup_result *r, struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = esdb_backup_tar(db, name, a->codec ? put_compressed : put, o, r, &why);
+    int rc = es_backup_tar(db, name, a->codec ? put_compressed : put, request, r, &why);
     if (rc == ESDB_EINCOMPLETE) {
         a->lack = why;
         return 0;
@@ -54,11 +56,11 @@ static int write_tar(esdb *db, struct archive *a, const char *name, const struct
     return rc;
 }
 
-static int write_compressed(esdb *db, struct archive *a, const char *name, const struct esdb_backup_options *o,
+static int write_compressed(esdb *db, struct archive *a, const char *name, const struct es_backup_request *request,
                             struct esdb_backup_result *r, struct esdb_error *err) {
     int rc = cmd_compressor_init(&a->compressor, a->codec, put, a);
     if (rc == 0)
-        rc = write_tar(db, a, name, o, r, err);
+        rc = write_tar(db, a, name, request, r, err);
     if (rc == 0)
         rc = cmd_compressor_end(&a->compressor);
     cmd_compressor_release(&a->compressor);
@@ -83,10 +85,14 @@ static const char *directory_of(const char *file, char path[PATH_MAX]) {
 }
 
 static int write_archive(esdb *db, struct archive *a, const char *name, struct esdb_backup_result *r) {
-    struct esdb_backup_options o = {.progress = show_progress, .context = a};
+    const bool with_archive = cmd_has("with-archive");
+    const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
+                                              .with_archive = with_archive,
+                                              .keeps_earlier = &a->keeps_earlier,
+                                              .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
-    int rc = a->codec ? write_compressed(db, a, name, &o, r, &err) : write_tar(db, a, name, &o, r, &err);
+    int rc = a->codec ? write_compressed(db, a, name, &request, r, &err) : write_tar(db, a, name, &request, r, &err);
     cmd_progress_end(&a->progress);
     if (a->fd < 0 && cmd_stdout()->failed)
         return ES_EXIT_SYSTEM; /* already reported */
@@ -149,6 +155,17 @@ static void remove_on_signal(const char *temporary) {
             signal(signals[i], SIG_IGN);
 }
 
+/* Sets the file aside if there is a reason, or the new backup gives one. Returns 0 or -errno. */
+static int keep_earlier(const struct archive *a, const char *file, const char *reason) {
+    struct stat st;
+    if (!reason && a->keeps_earlier && lstat(file, &st) == 0 && S_ISREG(st.st_mode))
+        reason = ES_MAY_HAVE_LACKING_EVENTS;
+    if (!reason)
+        return 0;
+    const int rc = es_keep_earlier_backup(AT_FDCWD, file, reason);
+    return rc < 0 ? rc : es_sync_parent(file);
+}
+
 static int write_file(esdb *db, struct archive *a, const char *file, const char *name, struct esdb_backup_result *r) {
     char temporary[PATH_MAX], directory[PATH_MAX];
     struct esdb_error err = {0};
@@ -169,8 +186,8 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     if (status == 0)
         rc = fsync(a->fd) == 0 ? 0 : -errno;
     unfinished = NULL; /* after the sync, which is long enough to be interrupted */
-    if (rc == 0 && reason_to_keep)
-        rc = cmd_backup_keep_earlier_tar(file, reason_to_keep);
+    if (rc == 0)
+        rc = keep_earlier(a, file, reason_to_keep);
     rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
     if (rc < 0 && status == 0) {
         cmd_message("%s: %s", file, strerror(-rc));
@@ -199,7 +216,9 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     int status = cmd_open_store(ESDB_READ, &db);
     if (status != 0)
         return status;
-    uint64_t began_us = cmd_backup_begin(db, quiet);
+    uint64_t began_us = cmd_backup_begin(db);
+    if (!cmd_has("with-archive"))
+        cmd_backup_tell_places(db);
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);

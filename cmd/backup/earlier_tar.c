@@ -2,10 +2,6 @@
  *
  * The manifest is at the end of the archive, which is expensive to reach if that is compressed. But the first file, store.yaml,
  * notes the last frame too, and normally the store confirms it. Only otherwise is the archive compared as a directory would be. */
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cmd/backup/backup_actions.h"
@@ -13,7 +9,6 @@
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/os/calls.h"
-#include "libcore/os/replace.h"
 
 /* Returns whether the archive notes its last frame. Those of esdb 0.4 do not. */
 static bool read_noted_end(struct cmd_tar_reader *r, struct es_listed_end *out) {
@@ -104,20 +99,4 @@ int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason
     cmd_tar_reader_release(&r);
     es_close(&fd);
     return status;
-}
-
-int cmd_backup_keep_earlier_tar(const char *file, const char *reason) {
-    char kept[PATH_MAX + sizeof ".kept-4294967295"];
-    struct stat st;
-    unsigned number = 0;
-    do
-        snprintf(kept, sizeof kept, "%s.kept-%u", file, ++number);
-    while (lstat(kept, &st) == 0);
-    if (errno != ENOENT)
-        return -errno;
-    const int rc = es_renameat(AT_FDCWD, file, kept);
-    if (rc < 0)
-        return rc;
-    es_warn(ES_WARN_REPLACED_BACKUP, "%s: was %s; it is kept as %s", file, reason, kept);
-    return es_sync_parent(kept);
 }

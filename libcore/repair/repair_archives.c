@@ -1,11 +1,15 @@
-/* repair_archives.c: brings back archives that are damaged or missing in the store's own folder.
+/* repair_archives.c: brings back archives that are damaged or missing in the store's own folder. Those of outside
+ * directories come back into that folder too, if the backup has them and no directory does.
  *
  * Archives are compared by their versions, because an erasure can change a key. Events that were erased since the backup
  * are left out before anything is written to the store. */
 #include <stdio.h>
 
-#include "libcore/archive/archive_cluster.h"
+#include "libcore/archive/archive_audit.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_links.h"
+#include "libcore/archive/archive_policy_places.h"
+#include "libcore/archive/locations/locations.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/repair/repair_steps.h"
@@ -20,7 +24,7 @@ struct copying {
     struct es_buffer left_out;     /* struct es_version_range, each of one version */
 };
 
-/* The archive is of this history, or it is not used. So a version identifies an event. */
+/* The archive is of this history, or the draft is not used. So a version identifies an event. */
 static int take_event(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
     struct copying *c = context;
     const struct es_tombstones *tombstones = c->rules->tombstones;
@@ -70,11 +74,16 @@ static int save_file(const struct copying *c, esdb_archive *own, int fd, struct 
 /* Returns 0 if the archive is intact and belongs to this history. ESDB_ENOTFOUND, ESDB_ECORRUPT, ESDB_EHISTORY. */
 static int examine(esdb_archive *own, const char *key, struct esdb_error *err) {
     struct es_archive_manifest m = {0};
+    enum es_archive_owner owner;
     int rc = es_archive_load(own, key, NULL, NULL, &m, err);
-    if (rc == 0 && es_archive_owner_by(own->db, &m) != ES_ARCHIVE_OWN)
+    if (rc == -EIO)
+        rc = ESDB_ECORRUPT;
+    if (rc == 0)
+        rc = es_archive_decide_owner(own->db, &m, &owner, err);
+    if (rc == 0 && owner != ES_ARCHIVE_OWN)
         rc = es_fail(err, ESDB_EHISTORY, "an archive of another store or history is in its place");
     es_archive_manifest_release(&m);
-    return rc == -EIO ? ESDB_ECORRUPT : rc;
+    return rc;
 }
 
 /* Replaces only what is damaged. */
@@ -91,16 +100,27 @@ static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error 
     return es_pass_on(err, rc, &why);
 }
 
+/* An inherited archive may be the only copy of the events before a fork. It is taken whole or not at all, since a rewritten one would
+ * claim this history. */
+static bool is_usable_across_fork(const struct copying *c) {
+    esdb *db = c->rules->db;
+    return c->left_out.len == 0 && es_archive_is_of(db, &c->old) &&
+           c->old.first_position < es_archive_common_end(db, &c->old, NULL);
+}
+
 static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own, const struct es_archive_entry *e,
-                        int fd, struct esdb_error *err) {
+                        int fd, bool may_span_fork, struct esdb_error *err) {
     struct copying c = {.rules = rules, .entry = e};
     struct esdb_error why = {0};
+    enum es_archive_owner owner;
     int rc = es_draft_begin(&c.draft, own, ES_ARCHIVE_STREAM(e), &why);
     if (rc == 0)
         rc = es_archive_load_file(fd, e->key, take_event, &c, &c.old, &why);
     if (rc == ESDB_ECORRUPT)
         es_fail(err, rc, "the backup's copy is damaged, too");
-    if (rc == 0 && es_archive_owner_by(own->db, &c.old) != ES_ARCHIVE_OWN)
+    if (rc == 0)
+        rc = es_archive_decide_owner(own->db, &c.old, &owner, err);
+    if (rc == 0 && owner != ES_ARCHIVE_OWN && !(may_span_fork && is_usable_across_fork(&c)))
         rc = es_fail(err, ESDB_EHISTORY, "the backup's copy belongs to another history");
     if (rc == 0)
         rc = save(&c, own, fd, err);
@@ -140,6 +160,48 @@ static int examine_all(struct folder *f, struct esdb_error *err) {
     return rc;
 }
 
+/* Adds to f->intact what the other directories have of the backup's archives. */
+static int examine_outside(struct folder *f, struct esdb_text keys, struct esdb_error *err) {
+    struct es_evidence outside = {.verified = f->intact};
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (es_coverage_lacks(&f->intact, &f->rules, &e))
+            es_evidence_want(&outside, f->own->db, &e);
+    int rc = es_coverage_join(&outside.wanted, err);
+    if (rc == 0)
+        rc = es_evidence_gather_elsewhere(&outside, f->own->db, NULL, NULL, err);
+    f->intact = outside.verified;
+    es_coverage_release(&outside.wanted);
+    return rc;
+}
+
+static bool needs_any(const struct folder *f, struct esdb_text keys) {
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (es_archive_is_needed(&f->intact, &f->rules, &e))
+            return true;
+    return false;
+}
+
+/* Only the user knows whether such a directory is lost, or its disk merely is not mounted. */
+static int warn_of_unsearched(esdb *db, struct esdb_error *err) {
+    struct es_locations list;
+    const int rc = es_locations_load(db, NULL, &list, err);
+    for (ES_EACH(es_location, l, list.all)) {
+        struct esdb_error why = {0};
+        esdb_archive *a = NULL;
+        if (l->kind == ES_LOCATION_OWN || l->kind == ES_LOCATION_COMMAND)
+            continue;
+        if (es_archive_open_checked(db, l->where, ESDB_READ, &a, &why) < 0 || es_archive_check_mounted(a, &why) < 0)
+            es_warn(ES_WARN_MISSING_ARCHIVES,
+                    "a directory was not searched, so its archives count as lost and are copied into the store: %s",
+                    why.text);
+        esdb_archive_close(a);
+    }
+    es_locations_release(&list);
+    return rc;
+}
+
 static bool is_damaged(const struct folder *f, const char *key) {
     struct es_archive_entry e;
     for (struct esdb_text rest = es_buffer_text(&f->damaged); es_key_list_next(&rest, &e);)
@@ -149,12 +211,15 @@ static bool is_damaged(const struct folder *f, const char *key) {
 }
 
 /* Returns 1 if the store needs an archive of the backup, 0, or an error. */
-static int is_wanted(const struct folder *f, const struct es_archive_entry *e, struct esdb_error *err) {
+static int is_wanted(const struct es_repairing *r, const struct folder *f, const struct es_archive_entry *e,
+                     struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     if (es_archive_is_closed(f->rules.tombstones, ES_ARCHIVE_STREAM(e)) || es_archive_is_deleted(&f->rules, e))
         return 0;
     if (is_damaged(f, e->key))
         return examine(f->own, e->key, NULL) == ESDB_ECORRUPT; /* or another of the backup's has replaced it */
+    if (r->has_outside_archives)
+        return es_archive_is_needed(&f->intact, &f->rules, e);
     if (!es_archive_is_in_use(&f->rules, e) || !es_coverage_lacks(&f->intact, &f->rules, e))
         return 0;
     const int rc = es_tombstones_of(f->own->db, ES_ARCHIVE_STREAM(e), UINT64_MAX, &tombstones, err);
@@ -168,7 +233,10 @@ static int repair_archive(struct es_repairing *r, struct folder *f, const struct
     int fd = es_backup_get_archive(&r->backup, e->key, err);
     if (fd < 0)
         return fd;
-    const int rc = copy_archive(&f->rules, f->own, e, fd, &why);
+    struct es_archive_entry beginning = *e;
+    beginning.to = e->from;
+    const bool may_span_fork = r->has_outside_archives && es_coverage_lacks(&f->intact, &f->rules, &beginning);
+    const int rc = copy_archive(&f->rules, f->own, e, fd, may_span_fork, &why);
     es_close(&fd);
     if (rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY) {
         es_notice("%s/%s: not repaired: %s", f->own->where, e->key, why.text);
@@ -178,6 +246,8 @@ static int repair_archive(struct es_repairing *r, struct folder *f, const struct
         return es_pass_on(err, rc, &why);
     r->repaired++;
     es_notice("%s/%s: repaired from the backup", f->own->where, e->key);
+    if (may_span_fork && examine(f->own, e->key, NULL) == ESDB_EHISTORY) /* its key promises too much */
+        return 0;
     snprintf(line, sizeof line, "%s\n", e->key);
     return es_coverage_add(&f->intact, f->own->db, fmt_text(line), err);
 }
@@ -193,8 +263,12 @@ static int repair_folder(struct es_repairing *r, esdb *db, struct esdb_text keys
         rc = examine_all(&f, err);
     if (rc == 0)
         rc = es_archive_rules_load(db, &f.rules, err);
+    if (rc == 0 && r->has_outside_archives)
+        rc = examine_outside(&f, keys, err);
+    if (rc == 0 && r->has_outside_archives && needs_any(&f, keys))
+        rc = warn_of_unsearched(db, err);
     while (rc == 0 && es_key_list_next(&keys, &e)) {
-        rc = is_wanted(&f, &e, err);
+        rc = is_wanted(r, &f, &e, err);
         if (rc == 1)
             rc = repair_archive(r, &f, &e, err);
     }
