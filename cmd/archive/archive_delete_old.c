@@ -176,13 +176,15 @@ static void tell_of_spared(const struct run *run, esdb_archive *all, struct es_a
 
 /* A job that finds no archives at all, although the log expects some, may be looking at an empty mount point. */
 static void report_missing(struct run *run, esdb_archive *all) {
-    struct esdb_error why = {0};
+    struct esdb_error gap = {0}, why = {0};
+    /* This comes first because it opens the former directories. Only then is it known whether one of them is away. */
+    const bool has_gap = !run->has_found && es_archive_lacks_keys(all, &run->r->q, &gap);
     const int rc = es_archive_check_searched(all, &run->r->q, &why);
     if (rc < 0 && rc != ESDB_ENOTFOUND) {
         const int status = cmd_archive_report_left_out(rc, &why, run->has_found);
         run->status = run->status != 0 ? run->status : status;
-    } else if (rc == 0 && !run->has_found && es_archive_lacks_keys(all, &run->r->q, &why)) {
-        es_warn(ES_WARN_MISSING_ARCHIVES, "%s", why.text);
+    } else if (rc == 0 && has_gap) {
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s", gap.text);
     }
 }
 

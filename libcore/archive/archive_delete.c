@@ -1,6 +1,7 @@
 /* archive_delete.c: deletes an archive on purpose, and records that, so that it does not count as missing. In a cluster,
  * the record also makes the other nodes delete their copies, and keeps them from sending one back. */
 #include "libcore/archive/archive_evidence.h"
+#include "libcore/archive/archive_successor.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/stream/origin.h"
 
@@ -14,6 +15,16 @@ static int check_owner(esdb_archive *a, const char *key, struct esdb_error *err)
     if (rc == 0)
         return es_archive_may_change(a, key, owner, err);
     return rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why);
+}
+
+/* If the notes cannot be read, try_to_record() records nothing either. */
+static int check_successors(const esdb_archive *a, const struct es_archive_entry *e, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    int rc = 0;
+    if (es_archive_notes_load(a->db, &notes, NULL) == 0)
+        rc = es_archive_check_successors(a, &notes, ES_ARCHIVE_STREAM(e), err);
+    es_archive_notes_release(&notes);
+    return rc;
 }
 
 /* Records the deletion, unless the events are still in the log or can never be read again. */
@@ -108,6 +119,8 @@ int esdb_archive_delete(esdb_archive *a, const char *key, struct esdb_error *err
     int rc = check_owner(a, key, err);
     if (rc == 0)
         rc = es_archive_entry_parse(key, &e, err);
+    if (rc == 0)
+        rc = check_successors(a, &e, err);
     if (rc == 0 && !a->command)
         rc = es_archive_check_removable(a, key, err);
     if (rc == 0 && is_copied)

@@ -8,6 +8,7 @@
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
+#include "libcore/archive/archive_successor.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
 #include "libcore/filter/stream_filter.h"
@@ -101,6 +102,18 @@ static int judge_all(struct es_expiry *x, struct esdb_error *err) {
     return 0;
 }
 
+static int check_successors(const struct es_expiry *x, struct esdb_error *err) {
+    struct esdb_text previous = FMT_TEXT("");
+    int rc = 0;
+    for (ES_EACH(es_old_archive, old, x->old)) {
+        const struct esdb_text stream = ES_ARCHIVE_STREAM(old->entry);
+        if (rc == 0 && !fmt_text_equal(stream, previous))
+            rc = es_archive_check_successors(x->location, &x->rules.notes, stream, err);
+        previous = stream;
+    }
+    return rc;
+}
+
 static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *err) {
     struct es_buffer keys = {0};
     int rc = es_key_list_of_store(db, &keys, err);
@@ -126,7 +139,9 @@ int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_
         rc = es_archive_rules_load(a->db, &x->rules, err);
     if (rc == 0 && x->follows_policies)
         rc = es_archive_policies_load(a->db, &x->policies, err);
-    return rc == 0 ? judge_all(x, err) : rc;
+    if (rc == 0)
+        rc = judge_all(x, err);
+    return rc == 0 ? check_successors(x, err) : rc;
 }
 
 void es_expiry_release(struct es_expiry *x) {

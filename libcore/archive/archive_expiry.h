@@ -36,7 +36,8 @@ struct es_expiry {
  * over them. ESDB_EUNAVAILABLE: its disk is not mounted. ESDB_EINCOMPLETE: any other reason. */
 int es_expiry_check_directories(esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
-/* Finds the old archives of the query's streams, and changes nothing. The caller releases *x in any case. */
+/* Finds the old archives of the query's streams, and changes nothing. Fails if they may be mere copies of archives in a
+ * directory that is away (archive_successor.h). The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
 
 /* Records that they have expired, and then deletes them. Planning and applying again finishes an interrupted call. */

@@ -6,6 +6,8 @@
 
 #include "libcore/archive/archive_evidence.h"
 
+#define ES_PLACE_MOVED "$archives-moved"
+
 /* Records that the versions in `arrived` have come to `to` from a recorded place, or from the store's own folder (NULL). */
 int es_archive_record_move(const struct es_archive_rules *rules, const struct es_archive_place *from,
                            const esdb_archive *to, const struct es_coverage *arrived, struct esdb_error *err);

@@ -14,11 +14,11 @@
 #include "libcore/append/roll.h"
 #include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_missed.h"
+#include "libcore/archive/archive_moved.h"
 #include "libcore/base/number.h"
 #include "libcore/query/one_event.h"
 
 #define PLACE "$archive-place"
-#define PLACE_MOVED "$archives-moved"
 #define MOVED_OUT "$archives-moved-out"
 #define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
@@ -121,7 +121,7 @@ int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct e
     es_put_object(&data, NULL);
     es_put_string(&data, "place", es_place_hash(where, hash));
     es_put_number(&data, "since", since);
-    return append_visibly(db, PLACE_MOVED, &data, err);
+    return append_visibly(db, ES_PLACE_MOVED, &data, err);
 }
 
 /* Earlier versions take any record with these members for a deletion, and so do not miss the archives either. */
@@ -241,7 +241,7 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
         n->lost_places++;
         return es_places_apply(&n->places, e);
     }
-    if (fmt_text_is(e->event_type, PLACE_MOVED) && es_json_number(data, "since", &since)) {
+    if (fmt_text_is(e->event_type, ES_PLACE_MOVED) && es_json_number(data, "since", &since)) {
         take_move(n, fmt_json_get(data, "place"), since);
         return 0;
     }

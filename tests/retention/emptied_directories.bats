@@ -66,6 +66,58 @@ expire() { esdb-archive delete -q --before 2200-01-01T00:00:00Z "$@"; }
     assert_exists old/a/0-3.archive
 }
 
+@test "a former directory that has gone to tape does not disturb an expiry" {
+    night
+    esdb-stream set --archive=new a
+    mv old tape
+    assert_silent expire --strict a
+    night
+    esdb-stream set --no-archive a
+    assert_silent expire --strict --archive new a
+    assert_not_exists new/a/4-8.archive
+}
+
+# The archive in `old` has a copy in `new`.
+assert_old_copy_waits_for_new_directory() {
+    mv new away
+    run -9 expire --archive old a
+    assert_output --partial 'nothing was deleted'
+    run -9 expire --archive old --dry-run a
+    run -9 esdb-archive delete --archive old a/0-3.archive
+    assert_exists old/a/0-3.archive
+    mv away new
+    assert_silent expire --archive old a
+    rm new/a/0-3.archive
+    run -5 verify new
+}
+
+@test "old copies are not deleted while the directory to which they were relocated is away" {
+    night
+    esdb-stream set --no-archive a
+    cp -a old/a new
+    esdb-archive relocate old new
+    assert_old_copy_waits_for_new_directory
+}
+
+@test "old copies are not deleted while the new directory of their policy is away" {
+    night
+    cp -a old/a new
+    esdb-stream set --archive=new a
+    night
+    assert_old_copy_waits_for_new_directory
+}
+
+@test "an expiry does not wait for a directory to which other archives were relocated" {
+    night
+    esdb-stream set --archive=new a
+    night
+    esdb-stream set --no-archive a
+    mv old third
+    esdb-archive relocate old third
+    mv third tape
+    assert_silent expire --strict --archive new a
+}
+
 @test "an expiry deletes nothing while the directory of the stream's policy is away" {
     esdb-stream set --archive a
     esdb-stream set --max-count 1 --archive b
