@@ -88,6 +88,23 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     return rc;
 }
 
+/* Returns whether the archive is the store's old copy of one that was relocated, and then tries to record that it has moved out. */
+static bool try_to_record_move(esdb_archive *a, const struct es_archive_rules *rules,
+                               const struct es_archive_entry *e) {
+    struct es_evidence moved = {0};
+    esdb *writer;
+    es_evidence_want(&moved, a->db, e);
+    const bool has_moved = es_evidence_gather_moved_out(&moved, a, &rules->notes, NULL) == 0 &&
+                           moved.verified.ranges.len > 0 && !es_coverage_lacks(&moved.verified, rules, e);
+    es_evidence_release(&moved);
+    if (has_moved && esdb_open(a->db->path, ESDB_APPEND, &writer, NULL) == 0) {
+        const uint64_t stream = es_origin_name(a->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+        (void)es_archive_append_moved_out(writer, stream, e->from, e->to, NULL);
+        esdb_close(writer);
+    }
+    return has_moved;
+}
+
 /* For an archive that no node copies: gives up only those versions that no remaining archive has. */
 static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
     struct es_evidence remaining = {0};
@@ -102,7 +119,8 @@ static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
     if (rc == 0 && !es_archive_is_in_store(a))
         rc = es_evidence_gather_elsewhere(&remaining, a->db, a->where, NULL, NULL);
     while (rc == 0 && es_coverage_narrow(&remaining.verified, &rules, &lost)) {
-        rc = record(a->db, &lost, false, NULL);
+        if (!try_to_record_move(a, &rules, &lost))
+            rc = record(a->db, &lost, false, NULL);
         lost.from = lost.to + 1;
         lost.to = e->to;
     }

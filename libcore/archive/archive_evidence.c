@@ -141,6 +141,17 @@ int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *ex
     return rc;
 }
 
+int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_notes *notes,
+                                 struct esdb_error *err) {
+    int rc = 0;
+    if (v->wanted.ranges.len == 0 || !es_archive_is_in_store(a) || a->db->settings.replicated)
+        return 0;
+    for (ES_EACH(es_archive_place, p, notes->places))
+        if (rc == 0 && p->since == 0 && p->where[0] == '/')
+            rc = gather_in(v, a->db, p->where, a->where, NULL, err);
+    return rc;
+}
+
 bool es_archive_is_named_by_policy(const esdb_archive *a, const struct es_archive_policies *all,
                                    struct esdb_text stream) {
     const struct es_archive_policy *p = es_archive_policy_of(all, stream);

@@ -224,7 +224,8 @@ static struct es_archive_deletion deletion_of(const struct es_expiry *x, const s
     return d;
 }
 
-/* Backups and other nodes expect in the store's own folder what was archived there, so a copy elsewhere cannot replace that. */
+/* Backups and other nodes expect in the store's own folder what was archived there, so a copy elsewhere replaces that only
+ * with the record of a move. */
 static int find_remaining(const struct es_expiry *x, struct es_evidence *remaining, struct esdb_error *err) {
     esdb_archive *a = x->location;
     const struct es_old_archive *next = (const void *)x->old.at;
@@ -251,17 +252,26 @@ static int find_remaining(const struct es_expiry *x, struct es_evidence *remaini
 /* The versions of a duplicate are still expected in the archive that remains. */
 static int record(const struct es_expiry *x, bool is_copied, struct esdb_error *err) {
     struct es_buffer deletions = {0};
-    struct es_evidence remaining = {0};
+    struct es_evidence remaining = {0}, moved = {0};
+    esdb *db = x->location->db;
     int rc = find_remaining(x, &remaining, err);
+    for (ES_EACH(es_old_archive, old, x->old))
+        es_evidence_want(&moved, db, old->entry);
+    if (rc == 0)
+        rc = es_evidence_gather_moved_out(&moved, x->location, &x->rules.notes, err);
     for (ES_EACH(es_old_archive, old, x->old)) {
         const struct es_archive_deletion d = deletion_of(x, old, is_copied);
-        if (rc == 0 && es_coverage_lacks(&remaining.verified, &x->rules, old->entry) &&
-            !es_archive_is_mirror(x->location, ES_ARCHIVE_STREAM(old->entry)))
+        if (rc != 0 || !es_coverage_lacks(&remaining.verified, &x->rules, old->entry) ||
+            es_archive_is_mirror(x->location, ES_ARCHIVE_STREAM(old->entry)))
+            continue;
+        if (es_coverage_lacks(&moved.verified, &x->rules, old->entry))
             es_buffer_add(&deletions, &d, sizeof d);
+        else
+            rc = es_archive_append_moved_out(db, d.stream, d.from, d.to, err);
     }
     if (rc == 0)
-        rc = deletions.failed ? es_fail(err, -ENOMEM, "archives")
-                              : es_expired_ranges_add(x->location->db, &deletions, err);
+        rc = deletions.failed ? es_fail(err, -ENOMEM, "archives") : es_expired_ranges_add(db, &deletions, err);
+    es_evidence_release(&moved);
     es_evidence_release(&remaining);
     es_buffer_release(&deletions);
     return rc;

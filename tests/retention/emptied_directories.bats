@@ -107,6 +107,25 @@ assert_old_copy_waits_for_new_directory() {
     assert_old_copy_waits_for_new_directory
 }
 
+@test "deleting the store's own copies of relocated archives excuses no loss" {
+    esdb-stream set --archive a
+    night
+    night
+    cp -a store/archive/a new
+    esdb-archive relocate store/archive new
+    esdb-archive delete -q a/0-3.archive
+    assert_silent expire --archive store/archive a
+    assert_silent esdb-backup -q ./backup
+    assert_silent esdb-verify -q --strict
+    mv new/a lost
+    run -5 esdb-archive verify -q
+    assert_output --partial 'a/0-3.archive: is missing'
+    assert_output --partial 'a/4-8.archive: is missing'
+    mv lost new/a
+    assert_silent expire a
+    assert_silent esdb-verify -q --strict
+}
+
 @test "an expiry does not wait for a directory to which other archives were relocated" {
     night
     esdb-stream set --archive=new a
