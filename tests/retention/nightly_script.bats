@@ -1,11 +1,12 @@
 #!/usr/bin/env bats
-# The nightly script of docs/operating/archives.md, and that guide's steps for restoring from what the script has saved.
+# Users have copied the script nightly-1.2.0 from the manual of that version, so it must go on working unchanged. So must the steps
+# in docs/operating/archives.md for restoring from its mirror.
 load ../lib/load
 
 setup() {
     esdb_setup
     guide=$REPO/docs/operating/archives.md
-    sed -n '/^#!\/bin\/bash/,/^exit /p' "$guide" >nightly
+    cp "$BATS_TEST_DIRNAME/nightly-1.2.0" nightly
     sed -n '/^esdb-backup restore /,/^```/{/^```/!p}' "$guide" >restore
     mkdir -p backups machine/{first,second,'third disk'}
     export ESDB_STORE=$PWD/machine/store
@@ -159,4 +160,16 @@ backups_hold() {
     assert_output --partial 'found no directory of archives outside the store'
     assert_exists backups/mirror/visits/0-1.archive
     assert_exists backups/store/archive/visits/0-1.archive
+}
+
+@test "the guide's three commands take over the script's backup, also without an archive policy" {
+    ordinary_day
+    esdb-stream set --no-archive 'visit*'
+    sed -n '/^esdb-scavenge -q --allow-kept/,/^esdb-backup /p' "$guide" |
+        sed '1,2s|$| --archive=machine/first|; s|\./backup$|backups/store|' >nightly
+    ordinary_day
+    assert_exists machine/first/visits/2-4.archive
+    rm -r backups/mirror
+    echo 'esdb-backup restore -q backups/store ./store' >restore
+    assert_restorable
 }
