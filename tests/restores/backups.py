@@ -240,6 +240,6 @@ class Salvage(Step):
         past.lost.add(victim)
         use_restored(world, past, source, set(past.visible()))
         # The new log has other checksums, so it needs new targets and cursor files.
-        world.shell('rm -rf b0 b1 continuous copy cursor')
+        world.shell('rm -rf b0 b1 whole continuous copy cursor')
         world.saved, world.sent, world.cursor = {}, [], None
         check_restored(world)

@@ -112,15 +112,15 @@ def check_archives(world: World, after: str) -> None:
             world.complain('a reader is told of missing archives, but none is missing', result)
 
 
-def check_verifies(world: World, after: str) -> None:
-    result = world.ask('esdb-verify', '-q', 's')
+def check_verifies(world: World, after: str, store: str = 's') -> None:
+    result = world.ask('esdb-verify', '-q', store)
     if result.status != 0:
         raise world.diverged(f'after {after}, esdb-verify exits with status {result.status}', f'{result} {result.out[:600]}')
 
 
-def secrets_in(world: World, directory: str) -> set[str]:
-    """The names of the events whose data is in any file, packed or not."""
-    paths = [os.path.join(folder, name) for folder, _, files in os.walk(world.at(directory)) for name in files]
+def secrets_in(world: World, directory: str, suffix: str = '') -> set[str]:
+    """The names of the events whose data is in any file with that suffix, packed or not."""
+    paths = [os.path.join(folder, name) for folder, _, files in os.walk(world.at(directory)) for name in files if name.endswith(suffix)]
     contents = []
     for path in paths:
         with open(path, 'rb') as file:

@@ -9,10 +9,12 @@ from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
 from places import ChangeDirectory, Expire, ExpireDirectory, MislayArchive, Relocate
 from steps import Append, Erase, Inspect, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
+from with_archive import BackupWithArchive
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
-           'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5, 'outlive directory': 1.5}
+           'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5, 'outlive directory': 1.5,
+           'backup with archive': 3, 'change between backups': 2}
 
 
 class Chooser:
@@ -56,6 +58,20 @@ class Chooser:
     def backup(self, target: str = '') -> Step:
         return Backup(self.next(), target or self.random.choice(('b0', 'b1')), self.random.random() < 0.7)
 
+    def backup_with_archive(self, may_have_trouble: bool = True) -> Step:
+        trouble = self.random.choice(('', '', 'damage', 'loss', 'unmount', 'kill', 'kill')) if may_have_trouble else ''
+        return BackupWithArchive(self.next(), trouble, self.random.randrange(1000))
+
+    def change_between_backups(self) -> Iterator[Step]:
+        """Archives change after they were backed up. The next backup may meet trouble, and the one after that must recover."""
+        stream = self.random.choice(STREAMS)
+        yield from (self.append(stream), Scavenge(self.next(), stream, 0, 'outside', True), self.backup_with_archive(False))
+        match self.random.choice(('erase', 'erase', 'relocate', 'expire')):
+            case 'erase': yield Erase(self.next(), self.random.choice(self.names[-3:]))
+            case 'relocate': yield Relocate(self.next(), self.random.randrange(1000))
+            case 'expire': yield Expire(self.next(), self.random.randrange(1000))
+        yield from (self.backup_with_archive(), self.backup_with_archive(False))
+
     def restore(self) -> Iterator[Step]:
         choice = self.random.choice
         source = choice(('s', 'b0', 'b0', 'b1', 'continuous', 'continuous'))
@@ -82,7 +98,7 @@ class Chooser:
     def away(self) -> Iterator[Step]:
         yield Unmount(self.next())
         for _ in range(self.random.randint(1, 3)):
-            yield self.random.choice((self.append, self.scavenge, self.erase))()
+            yield self.random.choice((self.append, self.scavenge, self.erase, self.backup_with_archive))()
         yield Mount(self.next())
         for _ in range(self.random.randint(0, 3)):
             yield self.random.choice((self.scavenge, self.erase))()
@@ -138,6 +154,8 @@ class Chooser:
             case 'erase': yield self.erase()
             case 'link': yield RunLink(self.next())
             case 'backup': yield self.backup()
+            case 'backup with archive': yield self.backup_with_archive()
+            case 'change between backups': yield from self.change_between_backups()
             case 'send': yield Send(self.next())
             case 'copy': yield Copy(self.next())
             case 'put back': yield PutBack(self.next())
@@ -157,4 +175,5 @@ def steps_of(seed: int, count: int) -> list[Step]:
     steps = list(chooser.first_steps())
     while len(steps) < count:
         steps += chooser.some_steps()
-    return steps[:count - 2] + [Inspect(count - 1), MislayArchive(count, chooser.random.randrange(1000))]
+    return steps[:count - 3] + [Inspect(count - 2), BackupWithArchive(count - 1, '', chooser.random.randrange(1000)),
+                                MislayArchive(count, chooser.random.randrange(1000))]

@@ -4,6 +4,7 @@
     b0, b1                ordinary backups            continuous    a continuous backup
     copy                  the store, copied with cp   far.N         `far` as it was when step N made a backup or a copy
     cursor                a cursor file               away          `far` while its disk is not mounted
+    whole                 a backup with archives
 """
 
 from __future__ import annotations
@@ -117,7 +118,7 @@ class World:
         return span
 
     def save(self) -> Saved:
-        """No backup includes the places outside the store, so they are copied as an administrator would."""
+        """Without --with-archive, a backup lacks the places outside the store, so they are copied as an administrator would."""
         if self.store.places:
             self.shell(f'rm -rf far.{self.step}; cp -a far far.{self.step}')
         return Saved(self.store.copy(), self.step, self.directory)
