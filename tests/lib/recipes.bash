@@ -1,18 +1,12 @@
 # shellcheck disable=SC2016,SC2034 # wrappers expand their own variables; the tests use SERVER
-# recipes.bash: runs the scripts of docs/operating/recipes.md, and kills them at chosen moments.
+# recipes.bash: runs the scripts in recipes/, and kills them at chosen moments.
 #
 # A file that tests a server defines server_up, server_down, and `received`, which prints the events that the server has.
 # One whose import also writes other streams names that of the imported events in IMPORTED.
 
-# Puts each script of the page on PATH, under the name in its second line.
 recipes_setup() {
     esdb_setup
-    mkdir recipes
-    awk '/^```/ { file = "" }
-        /^#!/ { first = $0; getline; file = "recipes/" $2; print first >file }
-        file { print >file }' "$REPO/docs/operating/recipes.md"
-    chmod +x recipes/*
-    PATH=$PWD/recipes:$PATH:/usr/sbin
+    PATH=$REPO/recipes:$PATH:/usr/sbin
     EXPORTER='' SERVER=''
     new_store
 }

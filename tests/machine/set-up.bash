@@ -70,14 +70,13 @@ END
 set_up_imports() {
     echo 'the first line' >/var/log/app.log
     printf 'ESDB_STORE=logs\nESDB_FILES=/var/log/app.log*\nESDB_APPEND_OPTIONS=--lines -t Line app\n' >/etc/esdb/append-app.env
-    from_manual recipes.md '# from-journal ' | install /dev/stdin /usr/local/bin/from-journal
     cat >$units/esdb-journal.service <<'END'
 [Service]
 Type=oneshot
 User=esdb
 SupplementaryGroups=systemd-journal
 Environment=ESDB_STORE=logs
-ExecStart=/usr/local/bin/from-journal
+ExecStart=/usr/share/esdb/recipes/from-journal
 END
 }
 

@@ -63,6 +63,7 @@ make_shop() {
         fish/vendor_completions.d/esdb.fish licenses/{esdb,libc6,libjq1,libraft-dev,common-licenses/LGPL-2.1}; do
         assert_file_exist "$BARE_ROOT$TOP/share/$file"
     done
+    assert_file_executable "$BARE_ROOT$TOP/share/esdb/recipes/from-journal"
     assert_file_contains "$BARE_ROOT$TOP/share/doc/esdb/libraries.txt" '^glibc 2\.'
 }
 

@@ -158,6 +158,9 @@ END
     for helper in "$BUILD_DIR"/libexec/esdb/*; do
         assert_file_executable "$root/usr/libexec/esdb/$(basename "$helper")"
     done
+    for recipe in "$REPO"/recipes/*; do
+        assert_file_executable "$root/usr/share/esdb/recipes/${recipe##*/}"
+    done
     assert_file_exist "$root/usr/include/esdb.h"
     assert_file_exist "$root/usr/include/esdb/archives.h"
     assert_file_exist "$root/usr/lib/libesdb.a"
@@ -281,7 +284,7 @@ hide_optional_libraries() {
 @test "without the optional libraries, make install does the rest and says what it left out, and make complete fails" {
     skip_if_variant
     mkdir -p copy/build
-    cp -a "$REPO"/{Makefile,format,libcore,serve,replicate,bindings,cmd,scripts,packaging,man,completions} copy/
+    cp -a "$REPO"/{Makefile,format,libcore,serve,replicate,bindings,cmd,scripts,packaging,man,completions,recipes} copy/
     cp -a "$BUILD_DIR"/{obj,flags,bin,lib*} copy/build/
     rm -rf copy/build/obj/{replicate,bindings,serve/http}
     hide_optional_libraries

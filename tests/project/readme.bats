@@ -139,7 +139,7 @@ README.md: no link to docs/d.md'
     local tool target
     (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//; s/--checked//; s/--file\>//' >text # of tar, Miller, a recipe and journalctl
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
-    run comm -13 options <(grep -v 'curl \|git clone\|/configure \|apt-get\|podman \|rsync -a \|kubectl \|pkg-config\|systemctl\|with_value\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
+    run comm -13 options <(grep -v 'curl \|git clone\|/configure \|apt-get\|podman \|rsync -a \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
     for tool in $(grep -o '`esdb-[a-z]*[` ]' text | tr -d '` ' | sort -u); do
         [ -e "$BUILD_DIR/bin/$tool" ] || [ -e "$BUILD_DIR/libexec/esdb/$tool" ] || fail "there is no $tool"

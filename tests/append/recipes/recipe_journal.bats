@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for journald in docs/operating/recipes.md, on journal files of its own, which need neither root nor a running journald.
+# The recipes for journald, on journal files of its own, which need neither root nor a running journald.
 load ../../lib/load
 load ../../lib/recipes
 
@@ -11,6 +11,7 @@ setup() {
     recipes_setup
     mkdir journal
     export IMPORTED=journal
+    export JOURNAL_STREAM=8:1234 # systemd sets this for every service
 }
 
 # log FILE FIRST LAST [BOOT]: writes numbered entries with messages of 5000 bytes.
@@ -182,4 +183,14 @@ log() {
     assert_empty_stdout from-journal -D journal -g '7$'
     assert_empty_stdout from-journal -D journal -g '7$'
     assert_equal "$(esdb-read journal | jq -r .data.N | xargs)" 7
+}
+
+@test "the import continues the cursor named journal, and the stream can be chosen" {
+    log first 0 4
+    journalctl -D journal -o json | esdb-append -q --resume journal --cursor .__CURSOR -t Entry --map metadata.cursor=.__CURSOR journal
+    log second 5 9
+    assert_empty_stdout from-journal -D journal
+    RESUME=other TARGET_STREAM='my host' from-journal -D journal
+    assert_imported 10 .data.N
+    IMPORTED='my host' assert_imported 10 .data.N
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for Kafka in docs/operating/recipes.md, with kcat and librdkafka's mock broker.
+# The recipes for Kafka, with kcat and librdkafka's mock broker.
 load ../../lib/load
 load ../../lib/recipes
 
@@ -112,4 +112,11 @@ teardown() {
         --map stream_id='{.topic}-{.partition}' <<<'{"topic":"events","partition":0,"offset":0,"payload":0}'
     assert_empty_stdout from-kafka
     assert_imported 10 .data.payload
+}
+
+@test "an export with another subscription begins again" {
+    events 2 a | esdb-append -q
+    unless_it_hangs to-kafka --once
+    SUBSCRIPTION=second unless_it_hangs to-kafka --once
+    assert_equal "$(received | jq .data.n | xargs)" '0 1 0 1'
 }

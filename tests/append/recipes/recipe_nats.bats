@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for NATS in docs/operating/recipes.md, with nats-server on loopback.
+# The recipes for NATS, with nats-server on loopback.
 load ../../lib/load
 load ../../lib/recipes
 
@@ -55,7 +55,7 @@ teardown() {
     run -1 publish 0 0
     assert_output --partial 'no stream has answered'
     jetstream create EVENTS events
-    export_through_trouble nats jetstream
+    export_through_trouble nats python3
     assert_equal "$(<numbers)" "$(seq 0 99)"
 }
 
@@ -112,4 +112,15 @@ purge() {
     jetstream read EVENTS 0 | sed -n 1,5p | esdb-append -q --resume nats --cursor .seq -t Message --map stream_id=.subject
     assert_empty_stdout from-nats
     assert_imported 10 '.data.payload | fromjson | .position'
+}
+
+@test "the names can be chosen, and a link to a recipe finds the client" {
+    jetstream create ORDERS orders
+    events 3 a | esdb-append -q
+    ln -s "$REPO"/recipes/{from,to}-nats .
+    PATH=${PATH#*:}
+    NATS_SUBJECT=orders SUBSCRIPTION=second unless_it_hangs ./to-nats --once
+    assert_empty_stdout esdb-tail --all --name second --once
+    NATS_STREAM=ORDERS ./from-nats
+    IMPORTED=orders assert_imported 3 '.data.payload | fromjson | .data.n'
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for Parquet in docs/operating/recipes.md, where DuckDB is installed.
+# The recipes for Parquet, where DuckDB is installed.
 load ../../lib/load
 load ../../lib/recipes
 
@@ -48,4 +48,14 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     to-parquet
     assert_empty_stdout from-parquet --checked
     assert_equal "$(esdb-read a --count)" 1
+}
+
+@test "the file can be chosen" {
+    export PARQUET_FILE="-Ann's events"
+    esdb-init copy
+    events 3 a | esdb-append -q
+    to-parquet
+    assert_exists "./$PARQUET_FILE"
+    ESDB_STORE=copy from-parquet
+    assert_equal "$(contents -S copy)" "$(contents)"
 }

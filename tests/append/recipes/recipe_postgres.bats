@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The recipes for PostgreSQL in docs/operating/recipes.md, with a server that listens only on a socket in its own directory.
+# The recipes for PostgreSQL, with a server that listens only on a socket in its own directory.
 load ../../lib/load
 load ../../lib/recipes
 
@@ -142,4 +142,17 @@ assert_went_back() {
         esdb-append -q --resume outbox --cursor .cursor -t Row --map stream_id=.stream --map data=.data
     assert_empty_stdout from-postgres
     assert_imported 10 .data.n
+}
+
+@test "the tables and the subscription can have any names" {
+    export OUTBOX_TABLE="Ann's \"outbox\"" EVENTS_TABLE="Ann's \"events\""
+    EVENTS_TABLE=events create-tables
+    create-tables
+    rows 0 2 | sed 's/outbox/:"table"/' | sql -v table="$OUTBOX_TABLE"
+    from-postgres
+    assert_empty_stdout from-postgres
+    assert_imported 3 .data.n
+    EVENTS_TABLE=events unless_it_hangs to-postgres --once
+    SUBSCRIPTION=second unless_it_hangs to-postgres --once --retries 0
+    assert_equal "$(sql -v table="$EVENTS_TABLE" <<<'SELECT count(*) FROM :"table"')" 3
 }
