@@ -85,20 +85,6 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
     return rc;
 }
 
-/* Only an archive of the abandoned history shows that the versions which an earlier restore has skipped are not lost. */
-static int copy_if_skipped(const struct source *s, struct esdb_error *err) {
-    const struct es_version_range versions = {s->m.from, s->m.to};
-    struct es_archive_fork fork;
-    struct es_coverage skipped = {0};
-    int rc = es_archive_fork_find(s->x->from, &s->m, &fork, err);
-    if (rc == 0)
-        rc = es_archive_fork_cover(s->x->to, &fork, ES_ARCHIVE_STREAM(&s->m), versions, &skipped, err);
-    if (rc == 0 && skipped.ranges.len > 0)
-        rc = copy_whole(s, err);
-    es_coverage_release(&skipped);
-    return rc;
-}
-
 /* An archive that was written after the stop belongs to the store only for earlier events that compaction has taken
  * from the log. */
 static int copy_until_stop(struct source *s, struct esdb_error *err) {
@@ -108,8 +94,10 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
         return rc;
     if (owner == ES_ARCHIVE_OF_OTHER_STORE) /* no erasure would reach it */
         return 0;
+    if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && s->before > 0)
+        return copy_whole(s, err);
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-        return s->before > 0 ? copy_whole(s, err) : copy_if_skipped(s, err);
+        return es_buffer_printf(&s->x->abandoned, "%s\n", s->key) < 0 ? es_fail(err, -ENOMEM, "%s", s->key) : 0;
     const struct es_stream_length length = {fmt_checksum(s->m.stream, s->m.stream_len), s->before, s->later};
     uint64_t intact = 0;
     if (es_buffer_add(s->x->lengths, &length, sizeof length) < 0)
@@ -167,6 +155,44 @@ int es_restore_archives(struct es_restored_archives *x, struct esdb_error *err) 
     esdb_archive_close(from);
     esdb_archive_close(to);
     es_buffer_release(&list);
+    return rc;
+}
+
+/* ---- skipped versions ---- */
+
+static int take_if_skipped(struct es_restored_archives *x, esdb_archive *from, esdb_archive *to,
+                           const struct es_archive_entry *e, struct esdb_error *err) {
+    struct source s = {.x = x, .folder = to, .key = e->key, .fd = -1};
+    const struct es_version_range versions = {e->from, e->to};
+    struct es_archive_fork fork;
+    struct es_coverage skipped = {0};
+    int rc = es_archive_get(from, e->key, &s.fd, err);
+    if (rc == 0)
+        rc = es_archive_load_file(s.fd, e->key, NULL, NULL, &s.m, err);
+    if (rc == 0)
+        rc = es_archive_fork_find(x->from, &s.m, &fork, err);
+    if (rc == 0)
+        rc = es_archive_fork_cover(x->to, &fork, ES_ARCHIVE_STREAM(e), versions, &skipped, err);
+    if (rc == 0 && skipped.ranges.len > 0)
+        rc = copy_whole(&s, err);
+    es_coverage_release(&skipped);
+    es_archive_manifest_release(&s.m);
+    es_close(&s.fd);
+    return rc;
+}
+
+int es_restore_abandoned_archives(struct es_restored_archives *x, struct esdb_error *err) {
+    struct es_archive_entry e;
+    esdb_archive *from = NULL, *to = NULL;
+    if (x->abandoned.len == 0)
+        return 0;
+    int rc = esdb_archive_open(x->to, NULL, ESDB_APPEND, &to, err);
+    if (rc == 0)
+        rc = esdb_archive_open(x->from, NULL, ESDB_READ, &from, err);
+    for (struct esdb_text keys = es_buffer_text(&x->abandoned); rc == 0 && es_key_list_next(&keys, &e);)
+        rc = take_if_skipped(x, from, to, &e, err);
+    esdb_archive_close(from);
+    esdb_archive_close(to);
     return rc;
 }
 

@@ -11,7 +11,8 @@ struct es_restored_archives {
     uint64_t until_us;                         /* with a stop, later events are left out too */
     const struct es_backup_manifest *manifest; /* of `from`; all zero if it has none */
     const struct esdb_verify_options *losses;  /* NULL: they are named in notices */
-    struct es_buffer *lengths; /* receives a struct es_stream_length for each archive, if there is a stop */
+    struct es_buffer *lengths;  /* receives a struct es_stream_length for each archive, if there is a stop */
+    struct es_buffer abandoned; /* keys of another history that follow the stop; the caller releases it */
     size_t taken, lost;
     bool has_outside; /* events from before `stop` may have gone to outside locations since */
 };
@@ -22,6 +23,10 @@ int es_restore_archives(struct es_restored_archives *x, struct esdb_error *err);
 /* Records the outside locations that the source began to use after `stop`, since they may hold earlier events. Call it before
  * their truncations are recorded. */
 int es_restore_archive_places(struct es_restored_archives *x, struct esdb_error *err);
+
+/* Once `to` has recorded the truncations: copies those archives of an abandoned history whose versions a restore has skipped.
+ * Nothing else shows that these versions are not lost. */
+int es_restore_abandoned_archives(struct es_restored_archives *x, struct esdb_error *err);
 
 /* Once `to` has recorded all erasures and truncations: applies the erasures to its archives, and names those that it lacks. */
 int es_restore_settle_archives(struct es_restored_archives *x, struct esdb_error *err);

@@ -119,6 +119,8 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
     if (rc == 0 && x->cuts)
         rc = take_truncations(&r, &archives);
     if (rc == 0)
+        rc = es_restore_abandoned_archives(&archives, err);
+    if (rc == 0)
         rc = take_erasures(&r);
     if (rc == 0 && x->cuts)
         rc = report_unrecorded(&r);
@@ -129,6 +131,7 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
     if (rc == 0 && r.needs_compaction)
         rc = compact_log(x->to, err);
     x->lacks_archives = archives.lost > 0;
+    es_buffer_release(&archives.abandoned);
     es_buffer_release(&r.truncations.lengths);
     es_buffer_release(&r.truncations.estimates);
     return rc;

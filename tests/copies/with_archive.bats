@@ -383,7 +383,7 @@ fork_inside_archive() {
 }
 
 @test "inherited archives of skipped versions are neither damage nor missed after a restore to a time" {
-    for _ in {1..7}; do
+    for _ in {1..10}; do
         printf '%033000d\n' 0 0 0 0 | esdb-append -q --batch 1 --lines -t A a
         events 1 marker | esdb-append -q
         seq 2 | esdb-append -q --batch 1 --lines -t A a
@@ -400,4 +400,11 @@ fork_inside_archive() {
     esdb-verify -q ./new
     run -0 esdb-read -S ./new a --with-archive --count
     assert_output 27
+
+    # This restore ends before the record of the skipped versions, and has to skip them again.
+    esdb-backup restore --to "pos:$(esdb-read marker --versions 2 --jq .position)" bk earlier 2>advice
+    run -0 esdb-read -S ./earlier a --with-archive --count
+    assert_output 26
+    follow_advice 'is lost'
+    esdb-verify -q ./earlier
 }
