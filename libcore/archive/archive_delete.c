@@ -22,7 +22,7 @@ static int check_successors(const esdb_archive *a, const struct es_archive_entry
     struct es_archive_notes notes;
     int rc = 0;
     if (es_archive_notes_load(a->db, &notes, NULL) == 0)
-        rc = es_archive_check_successors(a, &notes, ES_ARCHIVE_STREAM(e), err);
+        rc = es_archive_check_successors(a, &notes, e, err);
     es_archive_notes_release(&notes);
     return rc;
 }

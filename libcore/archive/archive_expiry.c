@@ -102,13 +102,14 @@ static int judge_all(struct es_expiry *x, struct esdb_error *err) {
     return 0;
 }
 
+/* A stream's first archive has all successors that its later ones have. */
 static int check_successors(const struct es_expiry *x, struct esdb_error *err) {
     struct esdb_text previous = FMT_TEXT("");
     int rc = 0;
     for (ES_EACH(es_old_archive, old, x->old)) {
         const struct esdb_text stream = ES_ARCHIVE_STREAM(old->entry);
         if (rc == 0 && !fmt_text_equal(stream, previous))
-            rc = es_archive_check_successors(x->location, &x->rules.notes, stream, err);
+            rc = es_archive_check_successors(x->location, &x->rules.notes, old->entry, err);
         previous = stream;
     }
     return rc;

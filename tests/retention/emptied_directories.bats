@@ -126,6 +126,48 @@ assert_old_copy_waits_for_new_directory() {
     assert_silent esdb-verify -q --strict
 }
 
+copy_own_archive_out() {
+    esdb-stream set --archive a
+    night
+    cp -a "$ESDB_STORE/archive/a" new
+    esdb-archive relocate "$ESDB_STORE/archive" new
+    esdb-stream set --archive a
+}
+
+assert_only_earlier_archive_waits() {
+    mv new away
+    run -9 expire a
+    assert_output --partial 'nothing was deleted'
+    run -9 esdb-archive delete a/0-3.archive
+    mv away new
+    esdb-archive delete -q --archive "$ESDB_STORE/archive" a/0-3.archive
+    mv new away
+    assert_silent expire --strict a
+    assert_not_exists "$ESDB_STORE/archive/a/4-8.archive"
+    mv away new
+    rm new/a/0-3.archive
+    run -5 verify new
+}
+
+@test "the store's own copy waits for its new directory, but a later archive does not" {
+    copy_own_archive_out
+    night
+    touch "$ESDB_STORE/archive/a/0-3.archive"
+    assert_only_earlier_archive_waits
+}
+
+@test "the store's own copy still waits when a summary has replaced its truncation" {
+    new_store small --segment-size 64K
+    esdb-stream set --max-count 1 a
+    copy_own_archive_out
+    for _ in {1..10}; do night; done
+    printf '%033000d\n' 0 0 0 | esdb-append -q --batch 1 --lines -t A filler
+    esdb-scavenge -q
+    run -0 esdb-read --system "\$meta:a" --jq .data.truncated_before
+    refute_line 4
+    assert_only_earlier_archive_waits
+}
+
 @test "an expiry does not wait for a directory to which other archives were relocated" {
     night
     esdb-stream set --archive=new a
