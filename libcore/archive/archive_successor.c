@@ -1,9 +1,7 @@
 #include "libcore/archive/archive_successor.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -12,6 +10,7 @@
 #include "libcore/base/number.h"
 #include "libcore/files/known_place.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/os/archive_calls.h"
 #include "libcore/query/one_event.h"
 
 struct move_search {
@@ -54,7 +53,7 @@ static bool precedes_move(const esdb_archive *own, const struct es_archive_entry
     if (es_tombstones_of(own->db, ES_ARCHIVE_STREAM(e), move->position, &then, NULL) < 0 ||
         e->from < then.truncated_before)
         return true;
-    return fstatat(own->dir, e->key, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+    return es_fstatat_with_times(own->dir, e->key, &st) < 0 ||
            (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000 < move->epoch_us;
 }
 
