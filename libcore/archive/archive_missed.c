@@ -165,9 +165,10 @@ struct gap {
     bool was_in_store;
 };
 
-/* Without memory, the location counts as not searched. */
+/* A directory that is away counts as not searched. So does any location without memory. */
 void es_archive_pass_add_place(struct es_archive_pass *pass, const esdb_archive *a) {
-    char *place = a->own ? NULL : es_archive_canonical(a->where);
+    const bool is_away = !a->command && a->dir < 0;
+    char *place = a->own || is_away ? NULL : es_archive_canonical(a->where);
     if (place)
         add_place(&pass->places, place);
     free(place);

@@ -211,3 +211,17 @@ assert_only_earlier_archive_waits() {
     run -0 esdb-archive verify
     assert_output --partial 'not checked'
 }
+
+@test "an erasure does not count a directory that is away as searched" {
+    night
+    esdb-stream set --no-archive a
+    expire --archive old a
+    mv old away
+    run esdb-scavenge -q --archive=old --erase unknown
+    assert_failure
+    mv away old
+    run -9 esdb-scavenge -q
+    assert_output --partial "--archive=$PWD/old"
+    esdb-scavenge -q --archive=old
+    assert_silent esdb-scavenge -q
+}
