@@ -1,7 +1,7 @@
 /* ingest_skip.c: decides how much of invalid JSON is skipped.
  *
  * A broken value is skipped to the end of the line with the error or, with --json, as far as its indentation shows, because there
- * each of its strings and numbers would pass for an event. Its quotes and brackets cannot be counted, as one of them may be the
+ * each of its strings and numbers would pass for an event. Its quotes and brackets cannot show its end, as one of them may be the
  * fault. --json consumes nothing before that end has arrived, so that a resumed import never begins inside the value. */
 #include <stdio.h>
 #include <string.h>
@@ -80,13 +80,30 @@ static bool find_truncation(struct es_ingest *g, size_t begin, struct es_text_pl
     return is_truncated;
 }
 
-/* Returns the bracket that a line leaves to be closed, judged by its first and last bytes; 0: none. */
+/* Returns whether a line opens more brackets than it closes. One that ends within a string, without a comma, was rather cut off. */
+static bool leaves_bracket_open(const char *first, const char *last) {
+    bool is_in_string = false;
+    ptrdiff_t depth = 0;
+
+    for (const char *at = first; at <= last; at++) {
+        if (is_in_string && *at == '\\' && at < last)
+            at++;
+        else if (*at == '"')
+            is_in_string = !is_in_string;
+        else if (!is_in_string)
+            depth += (*at == '{' || *at == '[') - (*at == '}' || *at == ']');
+    }
+    return depth > 0 && (!is_in_string || *last == ',');
+}
+
+/* Returns the bracket that a line leaves to be closed; 0: none. */
 static char awaited_closer(const char *first, const char *last) {
     bool opens = *last == '{' || *last == '[';
     bool goes_on = *last == ',' && last > first && last[-1] != '}' && last[-1] != ']';
 
     if (opens)
         return *first == '{' || *last == '{' ? '}' : ']';
+    goes_on |= (*first == '{' || *last == ',') && leaves_bracket_open(first, last);
     if (goes_on && *first == '{')
         return '}';
     return goes_on && *first == '[' ? ']' : '\0';
@@ -113,7 +130,7 @@ static const char *end_of_spread(const struct es_ingest *g, const char *value, c
     const struct es_input *in = &g->in;
     const char *error = in->at + g->bad.at;
     const char *previous = value;
-    bool has_array = false;
+    bool has_array = false, has_unindented_member = false;
 
     for (const char *line = next_line(in, value); line; line = next_line(in, line)) {
         size_t indentation = indentation_of(in, line);
@@ -122,6 +139,7 @@ static const char *end_of_spread(const struct es_ingest *g, const char *value, c
         if (first == in->at + in->end)
             return NULL;
         has_array |= memchr(previous, '[', (size_t)(line - previous)) != NULL;
+        has_unindented_member |= *previous == '"' && memmem(previous, (size_t)(line - previous), "\":", 2);
         previous = line;
         if (first >= error && *first == '{' && !has_array && *last_byte(value, line) != ':')
             return line; /* it is neither an element nor a member, however far it is indented */
@@ -130,8 +148,9 @@ static const char *end_of_spread(const struct es_ingest *g, const char *value, c
         if (*first == l->closer)
             return first + 1;
         bool ends_array = *first == ']' && indentation < l->column;
+        bool is_continued = l->is_bare || (has_unindented_member && memchr(",:[{", *last_byte(value, line), 4));
 
-        if (ends_array || begins_event(g, line, l->column) || (!l->is_bare && line > error))
+        if (ends_array || begins_event(g, line, l->column) || (!is_continued && line > error))
             return line;
     }
     return NULL;

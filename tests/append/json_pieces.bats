@@ -57,6 +57,17 @@ keeps() {
     keeps '{"n":2} {"n":3}' '{"a":"cut,\n  {"n":2}\n  {"n":3}\n'
 }
 
+@test "a broken object leaves no inner value, however its first line ends" {
+    local first
+    for first in '{"a":{"x":1},' '{"a":[1],' '{"a":NaN,"g":{"x":"}"},' '{"a":1\n ,' '{"a":\n 1,' '{"a":{}'; do
+        keeps '2 {"n":3}' "$first"'\n "tags":[\n  NaN,\n  {"n":9},\n  "b"\n ]}\n2\n{"n":3}\n'
+    done
+    keeps '1 2' '[\n{"a":{"x":NaN}},\n 1,\n 2\n]\n'
+    printf '{"a":%s,\n"tags":[\nNaN,\n"b"\n]}\n2\n' 1 NaN >input
+    run -8 esdb-append -q --json --on-error skip -t T s <input
+    assert_equal "$(data_of s)" '2 2'
+}
+
 @test "an import of a growing file does not continue inside what it skips" {
     local piece
     for piece in '1\n404 ' 'took ' '12\n2\n{\n "a": NaN,\n "b": [\n' '  {"n":9}\n ]\n}\n3\n'; do
