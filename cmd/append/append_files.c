@@ -253,6 +253,8 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
         if (r->paused_ms - w->since_ms >= PATIENCE_MS)
             cmd_need_memory(es_buffer_add(&survey.look.overdue_series, &w->series, sizeof w->series) == 0);
     survey.look.is_final = cmd_has("dry-run");
+    survey.form = r->importer.a->import.form;
+    survey.dialect = &r->importer.a->dialect;
     survey.look.header_lines = count_header_lines(r->importer.a);
     if (cmd_has("finished"))
         survey.line_ends = es_dialect_line_ends(&r->importer.a->dialect, r->importer.a->import.form);

@@ -20,12 +20,12 @@ void cmd_need_memory(bool has_it) {
 
 /* ---- comparing a file with records ---- */
 
-static bool read_piece(struct cmd_log_reader *r, struct es_input *in) {
+static bool read_piece(void *reader, struct es_input *in) {
     size_t room;
     char *at = es_input_room(in, &room);
 
     cmd_need_memory(at != NULL);
-    ssize_t n = cmd_log_read(r, at, room);
+    ssize_t n = cmd_log_read(reader, at, room);
 
     if (n >= 0)
         cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
@@ -206,6 +206,18 @@ static bool still_fits(void *context, struct es_file *f, size_t record) {
     return probe.fits && f->condition != ES_FILE_IS_NOISE;
 }
 
+static uint64_t count_lines_above_rows(void *context, struct es_file *f) {
+    const struct cmd_survey *s = context;
+    struct cmd_log_reader reader;
+
+    if (!cmd_log_open(&reader, (struct cmd_log *)f))
+        return 0;
+    uint64_t lines = es_count_lines_above_rows(s->form, s->dialect, read_piece, &reader);
+
+    cmd_log_close(&reader);
+    return lines;
+}
+
 /* ---- comparing two files ---- */
 
 /* Returns how much could be read. */
@@ -318,7 +330,7 @@ static void note_exclusions(const struct es_look *look) {
 void cmd_survey_files(struct cmd_survey *s) {
     struct es_look *look = &s->look;
 
-    look->reader = (struct es_file_reader){s, still_fits, scan, compare, absolute};
+    look->reader = (struct es_file_reader){s, still_fits, scan, compare, absolute, count_lines_above_rows};
     look->has_finished_files = cmd_has("finished");
     look->is_incomplete = s->logs->error != 0;
     look->count = s->logs->count;

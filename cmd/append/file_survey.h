@@ -4,11 +4,14 @@
 #define CMD_APPEND_FILE_SURVEY_H
 
 #include "cmd/append/log_files.h"
+#include "libcore/import/importing.h"
 
 struct cmd_survey {
     struct es_look look; /* the caller sets its records, now_us, overdue_series, is_final and header_lines */
     struct cmd_logs *logs;
     const struct cmd_logs *earlier; /* of the look before */
+    enum esdb_import_form form;
+    const struct es_dialect *dialect;
     struct fmt_line_ends line_ends; /* as an import begins with them, since its records describe the converted text */
 };
 

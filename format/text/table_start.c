@@ -272,8 +272,8 @@ static bool may_have_titles(const struct sample *s) {
     return false;
 }
 
-/* Returns the separator of the table that begins at the row `header`; '\0': it is unclear, or the rows above are no titles. */
-static char separator_below_titles(const struct sample *s, size_t header) {
+/* Describes the title above the row `header`, unless the table's separator is unclear, or those rows are no titles. */
+static void describe_title(const struct sample *s, size_t header, struct fmt_table_start *out) {
     struct sample table = *s;
     char rival;
 
@@ -281,7 +281,12 @@ static char separator_below_titles(const struct sample *s, size_t header) {
     memcpy(table.rows, s->rows + header, table.count * sizeof *table.rows);
     size_t k = choose_separator(&table, &rival);
 
-    return !rival && count_titles(s, k) == header ? s->separators[k] : '\0';
+    if (rival || count_titles(s, k) != header)
+        return;
+    out->separator_below_title = s->separators[k];
+    out->title_rows = header;
+    for (size_t i = 0; i < header; i++)
+        out->padded_title_rows += s->rows[i].with[k].fields == s->rows[header].with[k].fields;
 }
 
 /* ---- all of it ---- */
@@ -314,6 +319,6 @@ bool fmt_examine_table(struct esdb_text text, bool is_all, const char *separator
     out->header = header > 0 ? s.rows[header].at : NULL;
     out->is_title_pending = !is_complete && may_have_titles(&s);
     if (header > 0)
-        out->separator_below_title = separator_below_titles(&s, header);
+        describe_title(&s, header, out);
     return is_complete || (header + 1 < s.count && !out->rival);
 }

@@ -21,6 +21,8 @@ struct fmt_table_start {
     bool has_only_decimal_commas; /* the comma is among the separators, but each one is between digits */
     const char *header;           /* a later row that looks like the header, below a title; NULL: none */
     char separator_below_title;   /* of the table that begins at `header`; '\0': there is no clear title */
+    size_t title_rows;            /* of a clear title, without the empty ones */
+    size_t padded_title_rows;     /* those of them that have as many fields as the header */
     bool is_title_pending;        /* more rows may change whether there is a clear title */
 };
 

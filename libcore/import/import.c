@@ -271,8 +271,10 @@ static void end_wait_for_rows(struct esdb_import *i) {
 /* The rows of a slow table must become durable, even if they look like a title. Returns how many milliseconds they may still wait;
  * -1: none are waiting. */
 static int limit_wait_for_rows(struct esdb_import *i) {
-    if (!awaits_rows_below_title(i))
+    if (!awaits_rows_below_title(i)) {
+        i->title_end_ms = 0;
         return -1;
+    }
     uint64_t now = es_monotonic_ms();
 
     if (i->title_end_ms == 0)

@@ -115,3 +115,20 @@ int es_remote_answer(struct esdb_text answer, esdb_batch *b, struct esdb_receipt
 bool es_remote_may_repeat(const esdb_batch *b) {
     return !b->keeps;
 }
+
+uint64_t es_count_lines_above_rows(enum esdb_import_form form, const struct es_dialect *dialect,
+                                   bool (*read_more)(void *context, struct es_input *in), void *context) {
+    const struct esdb_import_options options = {.form = form};
+    struct es_audience nobody = {0}, *previous = es_audience_swap(&nobody);
+    struct es_ingest g;
+    enum es_ingest_result answer = es_ingest_init(&g, &options, NULL) == 0 ? ES_INGEST_MORE : ES_INGEST_FAILED;
+
+    es_ingest_set_dialect(&g, dialect);
+    while (answer == ES_INGEST_MORE && !g.in.eof && read_more(context, &g.in))
+        answer = es_ingest_header(&g);
+    uint64_t lines = answer == ES_INGEST_EVENT ? es_input_place(&g.in, g.in.begin).line - 1 : 0;
+
+    es_ingest_release(&g);
+    es_audience_swap(previous);
+    return lines;
+}

@@ -91,4 +91,9 @@ int es_remote_answer(struct esdb_text answer, esdb_batch *b, struct esdb_receipt
 /* Returns whether all ids of a batch are new ones, so that sending it with ESDB_IDEMPOTENT finds only itself. */
 bool es_remote_may_repeat(const esdb_batch *b);
 
+/* Returns how many lines an import would take for the title and the header of a finished table, and gives no message. 0: that
+ * is not known. `read_more` adds to the input, or returns false. */
+uint64_t es_count_lines_above_rows(enum esdb_import_form form, const struct es_dialect *dialect,
+                                   bool (*read_more)(void *context, struct es_input *in), void *context);
+
 #endif

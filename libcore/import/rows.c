@@ -16,6 +16,7 @@
 #include "libcore/import/row_fields.h"
 
 #define EXPONENT_MAX 308 /* of a double */
+#define TELEPHONE_DIGITS_MIN 10u
 #define IF_ANOTHER_TABLE "if another table begins here, import that part by itself"
 
 /* Returns whether the header has this name, in any case. */
@@ -56,6 +57,16 @@ static inline bool is_out_of_range(struct esdb_text number) {
     return exponent > EXPONENT_MAX;
 }
 
+/* As a number, +12025550100 would lose its plus. */
+static inline bool is_telephone_number(struct esdb_text text) {
+    if (text.len <= TELEPHONE_DIGITS_MIN || *text.at != '+')
+        return false;
+    for (size_t i = 1; i < text.len; i++)
+        if (!fmt_is_digit(text.at[i]))
+            return false;
+    return true;
+}
+
 /* Returns the length of a space at the start of the text that may separate thousands; 0: none. */
 static size_t thousands_space(struct esdb_text rest) {
     if (rest.len == 4 && *rest.at == ' ')
@@ -89,6 +100,8 @@ static int shown_key_len(const struct es_column *c) {
 static const char *advice_on_mark(struct esdb_text text) {
     bool fits_comma = fmt_is_local_number(text, ','), fits_point = fmt_is_local_number(text, '.');
 
+    if (is_telephone_number(text))
+        return "";
     if (fits_comma && fits_point)
         return "; to store numbers, use --decimal-mark ',' if a half is written 0,5, or --decimal-mark '.' if it is "
                "0.5";
@@ -101,7 +114,8 @@ static const char *advice_on_mark(struct esdb_text text) {
 static bool is_missed_number(struct esdb_text text, char mark) {
     if (!mark)
         return has_separator(text);
-    return !is_out_of_range(text) && (has_separator(text) || fmt_is_any_local_number(text));
+    return !is_out_of_range(text) && !is_telephone_number(text) &&
+           (has_separator(text) || fmt_is_any_local_number(text));
 }
 
 /* Warns once about a column whose numbers are partly stored as text, which readers may not expect. */
@@ -145,7 +159,7 @@ static void hint_at_point(struct es_rows *r, const struct es_column *c, struct e
 static inline bool is_typed(struct esdb_text text, char mark) {
     if (!mark)
         return is_scalar(text);
-    return fmt_is_local_number(text, mark) || (is_scalar(text) && is_word(text));
+    return (fmt_is_local_number(text, mark) && !is_telephone_number(text)) || (is_scalar(text) && is_word(text));
 }
 
 static inline char *put_scalar(char *p, struct esdb_text text, char mark) {
@@ -213,8 +227,7 @@ struct outline {
     size_t fields;
     size_t repeated; /* fields that are the name of their own column */
     size_t names;    /* fields that are the name of any column, in any case, and no number; 0 if a number is no name */
-    bool is_blank;   /* all fields are empty */
-    bool ends_blank; /* the last one is */
+    size_t width;    /* fields, without the empty ones at the end */
     bool has_bom;
     const char *end;
 };
@@ -236,8 +249,8 @@ static enum es_ingest_result split_row(struct es_ingest *g, struct place p, stru
 
         o->repeated +=
             o->repeated == o->fields && o->fields < r->count && fmt_text_equal(r->columns[o->fields].name, text);
-        o->ends_blank = text.len == 0;
-        o->is_blank &= o->ends_blank;
+        if (text.len > 0)
+            o->width = o->fields + 1;
         if (!may_be_header || text.len == 0)
             continue;
         if (fmt_is_digit(*text.at))
@@ -273,8 +286,8 @@ static bool begins_like_header(const struct es_rows *r, struct esdb_text row) {
 
 static bool is_skipped(const struct es_ingest *g, const char *at, const struct outline *o) {
     if (g->dialect.is_exact)
-        return o->is_blank && o->fields == 1 && g->rows.count > 1;
-    return o->is_blank || is_same_header(&g->rows, o) ||
+        return o->width == 0 && o->fields == 1 && g->rows.count > 1;
+    return o->width == 0 || is_same_header(&g->rows, o) ||
            declared_separator((struct esdb_text){at, (size_t)(o->end - at)}) == g->rows.separator;
 }
 
@@ -341,7 +354,7 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
     } else if (!g->o->skip_bad && o->fields <= COLUMNS_MAX) {
         if (begins_like_header(r, (struct esdb_text){p.at, (size_t)(o->end - p.at)}))
             advise(g, IF_ANOTHER_TABLE);
-        else if (o->fields == r->count + 1 && !o->ends_blank && g->number == 0 && !g->dialect.has_no_header)
+        else if (o->fields == r->count + 1 && o->width == o->fields && g->number == 0 && !g->dialect.has_no_header)
             advise(g, "if rows begin with their name, as R writes them, put a separator before the header");
         advise(g, "if only fields at the end are missing or extra, use --ragged");
         advise_skipping(g);
@@ -438,18 +451,80 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     return ES_INGEST_EVENT;
 }
 
+/* ---- the titles of joined tables ---- */
+
+enum repetition { TOP_DIFFERS, TOP_MAY_REPEAT, TOP_REPEATS };
+
+/* A later title is skipped only if it has the text of the first, and the same header follows. Anything else may be a row. Line
+ * ends may differ. Sets *end with TOP_REPEATS. TOP_MAY_REPEAT: whole lines agree, and the rest has not arrived. */
+static enum repetition compare_with_top(struct esdb_text top, struct place p, const char **end) {
+    size_t i = 0;
+
+    while (i < top.len) {
+        if (top.at[i] == '\r') {
+            i++;
+        } else if (p.at < p.end && (*p.at == '\r' || *p.at == top.at[i])) {
+            i += *p.at != '\r';
+            p.at++;
+        } else {
+            break;
+        }
+    }
+    if (i == top.len || (p.at == p.end && p.eof && i + 1 == top.len)) {
+        *end = p.at;
+        return TOP_REPEATS;
+    }
+    return p.at == p.end && !p.eof && memchr(top.at, '\n', i) ? TOP_MAY_REPEAT : TOP_DIFFERS;
+}
+
+/* The same, but the rows of a slow pipe wait only as long as those below a first title. */
+static enum repetition find_repeated_top(struct es_ingest *g, struct place p, const char **end) {
+    if (g->rows.top.len == 0)
+        return TOP_DIFFERS;
+    enum repetition found = compare_with_top(es_buffer_text(&g->rows.top), p, end);
+
+    if (found == TOP_MAY_REPEAT && g->title == ES_TITLE_CANNOT_WAIT)
+        return TOP_DIFFERS;
+    g->title = found == TOP_MAY_REPEAT && !g->file ? ES_TITLE_AWAITS_ROWS : ES_TITLE_UNDOUBTED;
+    return found;
+}
+
+static void doubt_row_above_header(struct es_ingest *g) {
+    struct es_rows *r = &g->rows;
+
+    if (r->top.len == 0 || !r->is_below_one_cell || r->has_doubted_title)
+        return;
+    es_warn_to(g->o->tell, g->o->context, ES_WARN_UNNAMED,
+               "line %llu repeats the header, and the row above it is taken as data; if that is another title, import "
+               "each table by itself",
+               (unsigned long long)es_input_place(&g->in, g->in.begin).line);
+    r->has_doubted_title = true;
+}
+
+/* ---- the next row ---- */
+
 /* Advances *p to the next row that is not skipped, and consumes what is before it. */
 static enum es_ingest_result find_row(struct es_ingest *g, struct place *p, struct outline *o) {
     for (;; p->at = o->end) {
         enum es_ingest_result answer;
 
         g->in.begin = (size_t)(p->at - g->in.at);
-        *o = (struct outline){.is_blank = true, .has_bom = fmt_bom(p->at, (size_t)(p->end - p->at)) > 0};
+        *o = (struct outline){.has_bom = fmt_bom(p->at, (size_t)(p->end - p->at)) > 0};
         p->at += o->has_bom ? FMT_BOM_LEN : 0;
         if (p->at == p->end)
             return p->eof ? ES_INGEST_END : ES_INGEST_MORE;
+        enum repetition top = find_repeated_top(g, *p, &o->end);
+
+        if (top == TOP_MAY_REPEAT)
+            return ES_INGEST_MORE;
+        if (top == TOP_REPEATS) {
+            g->rows.is_below_one_cell = false;
+            continue;
+        }
         if ((answer = split_row(g, *p, o)) != ES_INGEST_EVENT || !is_skipped(g, p->at, o))
             return answer;
+        if (is_same_header(&g->rows, o))
+            doubt_row_above_header(g);
     }
 }
 
@@ -468,7 +543,9 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
     g->event_at = (size_t)(p.at - in->at);
     in->begin = (size_t)(o.end - in->at);
     g->rows.warning[0] = '\0';
-    if ((answer = take_row(g, p, &o)) != ES_INGEST_EVENT)
+    answer = take_row(g, p, &o);
+    g->rows.is_below_one_cell = answer == ES_INGEST_EVENT && o.width == 1 && g->rows.count > 1;
+    if (answer != ES_INGEST_EVENT)
         return answer;
     g->envelope = (struct fmt_envelope){.whole = {.at = p.at, .len = (size_t)(o.end - p.at)}};
     return es_ingest_take_mapped(g, es_buffer_text(&g->rows.object), 0, e);

@@ -21,6 +21,10 @@ struct es_rows {
     struct es_column *columns; /* owned */
     size_t count;
     uint64_t title_lines;    /* that were skipped without --header-line */
+    bool may_lack_rows;      /* several of those lines could be rows */
+    struct es_buffer top;    /* the text of the title and the header; empty: there is no title */
+    bool is_below_one_cell;  /* the last row was taken, and has a value only in its first field */
+    bool has_doubted_title;  /* it was said that such a row may be another title */
     struct esdb_text *names; /* of the columns, sorted; owned */
     struct esdb_text figure; /* a name that looks like a value, until that was said; at == NULL: none */
     bool may_have_columns;   /* the header has one column, though no separator was given, and that was not said */

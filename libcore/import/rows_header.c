@@ -15,6 +15,7 @@
 #include "libcore/import/row_fields.h"
 
 #define SAMPLE_MAX (4u << 20) /* bytes of whole lines, after which no more rows are awaited */
+#define TITLE_MAX 8192u       /* bytes; each row may have to be compared with all of them */
 #define NAMES_SHOWN 200u      /* bytes */
 #define RARE_SEPARATORS "#^~" /* more often text, so they are only suggested */
 #define ENDS_WITH_CR "the header does not end with a line feed: tr '\\r' '\\n' converts its line endings"
@@ -24,6 +25,7 @@ static void forget_header(struct es_rows *r) {
         free(r->columns[--r->count].key);
     free(r->columns);
     free(r->names);
+    es_buffer_release(&r->top);
     *r = (struct es_rows){.fields = r->fields, .object = r->object};
 }
 
@@ -123,8 +125,27 @@ static enum es_ingest_result refuse_cr(struct es_ingest *g, const char *at) {
 static enum es_ingest_result skip_title(struct es_ingest *g, struct place *p, const struct fmt_table_start *start) {
     g->rows.separator = start->separator_below_title;
     g->rows.title_lines = line_of(g, start->header) - 1;
+    g->rows.may_lack_rows = (g->dialect.is_ragged ? start->title_rows : start->padded_title_rows) > 1;
     p->at = start->header;
     return ES_INGEST_EVENT;
+}
+
+/* Keeps the text from the title, if there is one, to the end of the header, since joined tables repeat it. */
+static enum es_ingest_result keep_top(struct es_rows *r, const char *start, const char *header, const char *end) {
+    struct place above = {start + fmt_bom(start, (size_t)(header - start)), header, true};
+    struct esdb_text line;
+
+    while (header - start <= TITLE_MAX && take_line(&above, &line))
+        if (!is_empty_line(line) && !declared_separator(line))
+            return es_buffer_add(&r->top, line.at, (size_t)(end - line.at)) == 0 ? ES_INGEST_EVENT : ES_INGEST_FAILED;
+    return ES_INGEST_EVENT;
+}
+
+static void warn_of_skipped_rows(const struct es_ingest *g) {
+    es_warn_to(g->o->tell, g->o->context, ES_WARN_UNNAMED,
+               "lines 1 to %" PRIu64 " were skipped as a title, but could be rows; if they are a title, use "
+               "--header-line %" PRIu64 ", otherwise --header-line 1 --ragged",
+               g->rows.title_lines, g->rows.title_lines + 1);
 }
 
 static void tell_of_title(const struct es_ingest *g) {
@@ -354,8 +375,12 @@ static enum es_ingest_result take_header(struct es_ingest *g, struct place *p) {
 
     if (answer == ES_INGEST_EVENT)
         answer = check_start(g, p, separator);
+    const char *header = p->at;
+
     if (answer == ES_INGEST_EVENT)
         answer = take_names(g, p);
+    if (answer == ES_INGEST_EVENT && !g->dialect.is_exact && !g->dialect.has_no_header)
+        answer = keep_top(&g->rows, start, header, p->at);
     if (answer != ES_INGEST_MORE || len <= EVENT_TEXT_MAX)
         return answer;
     if (memchr(start, '\n', len))
@@ -384,7 +409,9 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g) {
         g->in.begin = (size_t)(p.at - g->in.at);
     else
         forget_header(&g->rows);
-    if (g->rows.title_lines > 0)
+    if (g->rows.may_lack_rows)
+        warn_of_skipped_rows(g);
+    else if (g->rows.title_lines > 0)
         tell_of_title(g);
     g->event_at = g->in.begin;
     g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */

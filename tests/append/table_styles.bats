@@ -73,6 +73,71 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     assert_output ''
 }
 
+@test "--decimal-mark keeps the plus of a telephone number" {
+    for exact in '' --exact; do
+        gives '{"a":"+1202555010","b":120255501,"c":1202555010,"d":1202555010.5}' \
+            'a;b;c;d\n+1202555010;+120255501;+1.202.555.010;+1202555010,5\n' --decimal-mark , --strict $exact
+    done
+    import 'a;b\n1;1\n+12025550100;2\n'
+    assert_regex "$stderr" 'makes all of it text \[input-format\]'
+}
+
+@test "everybody hears of a title whose lines could be rows, and --strict accepts it" {
+    local list='name,\nann,\ncarl,left\ndora,7\n' advice='use --header-line 3, otherwise --header-line 1 --ragged'
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        import "$list" --strict -S "$store"
+        assert_regex "$status $stderr" "^0 .*warning: lines 1 to 2 were skipped.*$advice\$"
+    done
+    run -0 curl -fsi --data-binary @in "$URL/streams/http?type=T&csv&strict"
+    assert_output --partial "$advice"
+    gives '{"carl":"dora","left":7}' "$list" --header-line 3
+    import "$list" --header-line 1 --ragged
+    assert_equal "$DATA" '{"name":"ann"} {"name":"carl","column2":"left"} {"name":"dora","column2":7}'
+    import 'One\nTwo\na,n\nx,1\n' --ragged
+    assert_regex "$stderr" "$advice"
+    gives '{"a":"x","n":1}' 'One\nTwo,\n,\na,n\nx,1\n'
+}
+
+@test "joined tables skip the repetitions of their title, and no row" {
+    local both='{"a":"x","b":1} {"a":"y","b":2}'
+    for title in 'Sales,' 'Sales' '\xef\xbb\xbfSales\n'; do
+        gives "$both" "$title\na,b\nx,1\n$title\r\na,b\r\ny,2\r\n$title\na,b" --strict
+    done
+    gives "$both" 'Shop,7\nSales\na,b\nx,1\nShop,7\nSales\na,b\ny,2\n' --header-line 3
+    "$BATS_TEST_DIRNAME/table_styles.py" "$SEED" in | esdb-append -q --csv --header-line 3 -t T slow
+    assert_equal "$(esdb-read slow --count)" 2
+    gives '{"a":"x","b":1} {"a":"Tea","b":""} {"a":"Tea","b":""}' 'Tea,\na,b\nx,1\nTea,\nTea,\na,b\nTea,\n'
+    import 'March,\na,b\nx,1\nApril,\na,b\n' --strict
+    assert_equal "$status $DATA" '0 {"a":"x","b":1} {"a":"April","b":""}'
+    assert_regex "$stderr" 'warning: line 5 repeats the header.*another title'
+}
+
+@test "a row that begins like the title is stored when the import is stopped" {
+    mkfifo pipe
+    exec 7<>pipe
+    esdb-append -q --csv --header-line 2 -t T s <pipe 3>&- 7>&- &
+    printf 'Tea,\na,b\nx,1\nTea,\n' >&7
+    wait_for 60 was_read pipe
+    kill "$!"
+    wait "$!" || true
+    assert_equal "$(esdb-read s --count)" 2
+}
+
+@test "equal titles are no sign of a repeated file, but equal rows are" {
+    local append=(esdb-append -q --strict --csv -t T --resume r --finished --files 'sales.csv*' s)
+    printf 'Sales\na,n\nx,1\ny,2\n' >sales.csv
+    "${append[@]}"
+    printf 'Sales\na,n\nz,3\n' | gzip >sales.csv.gz
+    rm sales.csv
+    run -0 "${append[@]}"
+    assert_output ''
+    zcat sales.csv.gz | zstd >sales.csv.zst
+    rm sales.csv.gz
+    run -9 "${append[@]}"
+    assert_output --partial '[file-identity]'
+}
+
 @test "a clear title is skipped, unless the input may grow" {
     for title in 'Sales' 'Sales, 2024' 'Sales;\n;' '# one\n# two\n'; do
         gives '{"a":"x","n":2}' "$title\na;n\nx;2\n"

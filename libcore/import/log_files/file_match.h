@@ -143,6 +143,9 @@ struct es_file_reader {
 
     /* Returns the absolute path, which is valid as long as the look. */
     const char *(*absolute)(void *context, const char *path);
+
+    /* Returns how many lines of a finished table precede its rows; 0: that is not known. */
+    uint64_t (*count_lines_above_rows)(void *context, struct es_file *f);
 };
 
 /* The caller sets the first block, and zeroes the rest. */

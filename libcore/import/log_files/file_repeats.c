@@ -52,11 +52,11 @@ static bool may_repeat(const struct es_look *look, const struct es_file *f, cons
 }
 
 /* Checkpoints cover only lines that have ended, but all the events of a finished file may come after the last of them. */
-static bool has_only_unchecked_events(const struct es_look *look, const struct es_file_record *r) {
-    bool has_events =
-        look->header_lines == 0 || r->text.lines + !!(r->flags & ES_FILE_HAS_OPEN_END) > look->header_lines;
+static bool has_only_unchecked_events(const struct es_look *look, const struct es_file_record *r,
+                                      uint64_t header_lines) {
+    bool has_events = header_lines == 0 || r->text.lines + !!(r->flags & ES_FILE_HAS_OPEN_END) > header_lines;
 
-    return look->has_finished_files && has_events && count_shared_lines(&r->text, &r->text) <= look->header_lines;
+    return look->has_finished_files && has_events && count_shared_lines(&r->text, &r->text) <= header_lines;
 }
 
 static bool begins_with_record(const struct es_look *look, struct es_file *f, size_t record) {
@@ -67,16 +67,18 @@ static bool begins_with_record(const struct es_look *look, struct es_file *f, si
 }
 
 /* NULL: the file repeats no record. */
-static const struct es_file_record *find_repeated(const struct es_look *look, struct es_file *f) {
+static const struct es_file_record *find_repeated(const struct es_look *look, struct es_file *f,
+                                                  uint64_t header_lines) {
     const struct es_file_record *best = NULL;
-    uint64_t most = look->header_lines;
+    uint64_t most = header_lines;
 
     for (size_t k = look->records->count; k-- > 0;) {
         const struct es_file_record *r = es_look_record(look, k);
 
         if (look->views[k].holder || !es_record_has_imported_text(look, k))
             continue;
-        if (has_only_unchecked_events(look, r) && may_repeat(look, f, r) && begins_with_record(look, f, k))
+        if (has_only_unchecked_events(look, r, header_lines) && may_repeat(look, f, r) &&
+            begins_with_record(look, f, k))
             return r;
         uint64_t lines = count_shared_lines(&f->start.text, &r->text);
 
@@ -86,6 +88,17 @@ static const struct es_file_record *find_repeated(const struct es_look *look, st
         }
     }
     return best && !is_greeting(look, best, most) ? best : NULL;
+}
+
+/* A finished table may have a title that no option announces. Finding it takes reading, so that is done only on suspicion. */
+static const struct es_file_record *find_repeated_below_title(const struct es_look *look, struct es_file *f) {
+    const struct es_file_record *r = find_repeated(look, f, look->header_lines);
+
+    if (!r || !look->has_finished_files || look->header_lines == 0)
+        return r;
+    uint64_t lines = look->reader.count_lines_above_rows(look->reader.context, f);
+
+    return lines > look->header_lines ? find_repeated(look, f, lines) : r;
 }
 
 /* Any text fits the record of an empty file. */
@@ -114,7 +127,7 @@ static const struct es_file *find_backed_up(const struct es_look *look, const st
 }
 
 static void find_repeat(const struct es_look *look, struct es_file *f) {
-    const struct es_file_record *r = find_repeated(look, f);
+    const struct es_file_record *r = find_repeated_below_title(look, f);
     const struct es_file *original = find_backed_up(look, f);
 
     if (r || es_file_was_edited(look, f)) {
