@@ -41,6 +41,8 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     log units took=95ms took=1200ms other=1
     warns text-order '"95ms" and "1200ms"' units --parse logfmt --max .data.took --min .data.took
     answers '{"count":3,"max":1200}' units --parse logfmt --max ".data.took $(advice)"
+    log units took=1500
+    answers '{"count":4,"max":1500}' units --parse logfmt --max ".data.took $(advice)"
     for pair in '-1|-2' '5s|3m' 'n/a|12' '1.9.0|1.10.0'; do
         log "s$((++n))" "${pair%|*}" "${pair#*|}"
         warns text-order 'as text' "s$n" --min .data

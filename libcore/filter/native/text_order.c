@@ -35,7 +35,8 @@ const char *es_number_conversion(struct esdb_text text, char room[ES_CONVERSION_
     if (has_number && unit.len == 0)
         return "values | tonumber";
     if (has_number)
-        snprintf(room, ES_CONVERSION_ROOM, "values | rtrimstr(\"%.*s\") | tonumber", (int)unit.len, unit.at);
+        snprintf(room, ES_CONVERSION_ROOM, "numbers, (strings | rtrimstr(\"%.*s\") | tonumber)", (int)unit.len,
+                 unit.at);
     else
         snprintf(room, ES_CONVERSION_ROOM, "values | select(. != \"%.*s\") | tonumber", (int)text.len, text.at);
     return room;
