@@ -150,6 +150,13 @@ static bool greps_for_pattern(void) {
     return false;
 }
 
+static bool greps_for_line_break(void) {
+    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
+        if (strchr(g->value, '\n'))
+            return true;
+    return false;
+}
+
 static void hint_at_list(const char *option) {
     for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
         if (strchr(g->value, ',')) {
@@ -208,6 +215,8 @@ void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
         return;
     if (greps_for_pattern() && !cmd_has("extended-regexp"))
         es_hint("--grep finds plain text; for a regular expression, add -E");
+    if (greps_for_line_break())
+        es_hint("a line break is part of the text of --grep; for several texts, repeat the option: --grep A --grep B");
     hint_at_list("type");
     hint_at_list("tag");
     for (size_t i = 0; i < q->where_count; i++)

@@ -155,3 +155,33 @@ TRUNCATED='account: events before version 2 were truncated'
     answers 2 esdb-fold a --count '.data.id | tostring | endswith("00") # may round'
     answers 1 esdb-read a --count --select '[.data.n, .data.far] | @csv | startswith("1")'
 }
+
+@test "the remainder of an id of 17 digits warns with every libjq" {
+    put a '{"n":3,"id":76561198012345677}'
+    warns 0 '76561198012345677 .*\[rounded-number\]' esdb-read a --count --select '.data.id % 2 == 1'
+    run -9 esdb-read a --strict --jq '.data.id % 2'
+    run -9 esdb-read a --strict --count-by '.data.id % 2'
+    answers 76561198 esdb-read a --strict --jq '.data.id / 1000000000 | floor'
+    answers 1 esdb-read a --strict --jq '.data.n % 2'
+}
+
+@test "a person hears that a difference of nanoseconds is rounded" {
+    put a '{"n":3,"from":1700000000000000001,"to":1700000000000000003}'
+    run -0 esdb-read a --explain --jq '.data.to - .data.from'
+    assert_output --partial 'jq rounds numbers'
+    run -0 esdb-read a --explain --jq '.data.to - .data.from # may round'
+    refute_output --partial 'jq rounds numbers'
+    run_split esdb-read a --jq .data.to
+    [ "$output" = 1700000000000000003 ] || return 0 # jq 1.6 rounds all of them, so everybody is warned
+    answers '"1,1700000000000000003"' esdb-read a --strict --jq 'def f: .; [.data.n % 2, .data.to] | @csv'
+    run -0 esdb-read a --explain --jq 'def f: .; .data.to'
+    refute_output --partial 'jq rounds numbers'
+}
+
+@test "a person hears that a line break does not separate the texts of --grep" {
+    put a '"late"' '"refused"'
+    answers 0 esdb-read a --strict --count -E --grep $'late\nrefused'
+    run -0 esdb-read a --explain --grep $'late\nrefused'
+    assert_output --partial 'repeat the option: --grep A --grep B'
+    answers 2 esdb-read a --count --grep late --grep refused
+}

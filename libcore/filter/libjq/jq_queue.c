@@ -5,14 +5,17 @@
 #include <stdio.h>
 
 #include "format/text/compare.h"
+#include "format/text/json_path.h"
 #include "libcore/base/error.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/native/number.h"
 #include "libcore/filter/prune/pruner.h"
+#include "libcore/filter/syntax/lexer.h"
 
 #define ENVELOPE_SIZE 112u  /* the keys and numbers in the line of an event */
+#define PATH_ROOM 256u      /* for a path in a program */
 #define NUMBER_SHOWN_MAX 60 /* bytes of a number in a message */
 
 /* Its line and its note begin where those of the previous entry end. */
@@ -184,6 +187,9 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
 
 /* A comment goes wherever the program goes: into every tool, a subscription, and a request to a server. */
 #define ACCEPTS_ROUNDING "# may round"
+#define MAY_BE_INEXACT                                                                                 \
+    "the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING \
+    "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64
 
 /* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */
 enum es_numbers es_jq_ask_about_numbers(void) {
@@ -207,20 +213,52 @@ static bool find_large_number(struct esdb_text json, bool is_input, struct esdb_
     return false;
 }
 
-/* The line has only what the program may read. The native evaluator leaves such numbers to libjq. */
+static bool has_arithmetic(struct esdb_text program) {
+    for (struct es_jq_words w = {.rest = program}; es_jq_words_next(&w);)
+        if (es_jq_word_is_among(w.word, "+ - * / % += -= *= /= %= add"))
+            return true;
+    return false;
+}
+
+/* Finds a large number at a path whose remainder the program takes, as in .data.id % 2. */
+static bool find_large_dividend(struct esdb_text program, struct esdb_text line, struct esdb_text *out) {
+    for (struct es_jq_words w = {.rest = program}; es_jq_words_next(&w);) {
+        char path[PATH_ROOM];
+        if (!es_jq_word_is(w.word, "%") || w.previous.kind != ES_JQ_WORD_PATH || w.previous.text.len >= sizeof path)
+            continue;
+        snprintf(path, sizeof path, "%.*s", (int)w.previous.text.len, w.previous.text.at);
+        struct esdb_text value = line;
+        for (char *rest = path + 1; rest && value.at;)
+            value = fmt_json_get(value, strsep(&rest, "."));
+        if (value.at && find_large_number(value, true, out))
+            return true;
+    }
+    return false;
+}
+
+static int shown_length(struct esdb_text number) {
+    return number.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)number.len;
+}
+
+/* The line has only what the program may read. The native evaluator leaves such numbers to libjq. From version 1.7 on, that
+ * rounds only what it computes with, and a correct job may well pass one number on and compute with another. */
 static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const struct es_jq_reply *r) {
     struct esdb_text n;
     if (q->options.searches.at) /* a search rounds nothing */
         line.len = (size_t)((const char *)rawmemchr(line.at, ES_JQ_SEPARATOR) - line.at);
     const bool is_in_output = find_large_number(r->output, false, &n);
+    const char *place = is_in_output ? "output for" : "event at";
     q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
-    if (q->ignores_rounding && !memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)) &&
-        es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
-        es_warn_once(ES_WARN_ROUNDED_NUMBER,
-                     "the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING
-                     "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64,
-                     n.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)n.len, n.at,
-                     is_in_output ? "output for" : "event at", r->position);
+    if (!q->ignores_rounding || memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)))
+        return;
+    struct esdb_text dividend;
+    if (es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
+        es_warn_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(n), n.at, place, r->position);
+    else if (find_large_dividend(q->program, line, &dividend))
+        es_warn_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(dividend), dividend.at, "event at",
+                     r->position);
+    else if (has_arithmetic(q->program))
+        es_hint(MAY_BE_INEXACT ", if it computes with them", shown_length(n), n.at, place, r->position);
 }
 
 /* ---- receiving ---- */
