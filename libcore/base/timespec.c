@@ -97,12 +97,13 @@ static int take_digits(struct scan *s, int count, unsigned low, unsigned high, c
     return 0;
 }
 
-/* ".25": what stands behind the point, in millionths of `unit`; smaller parts are dropped. Nothing there: 0. */
-static int take_fraction(struct scan *s, uint64_t *millionths) {
+/* ".25": what stands behind the point, in millionths of `unit`; smaller parts are dropped. Nothing there: 0.
+ * ISO 8601 allows a comma in a clock. Elsewhere it might separate thousands. */
+static int take_fraction(struct scan *s, bool allows_comma, uint64_t *millionths) {
     uint64_t weight = 100000;
 
     *millionths = 0;
-    if (!take(s, '.'))
+    if (!take(s, '.') && !(allows_comma && take(s, ',')))
         return 0;
     if (!next_is_digit(s))
         return wrong(s, s->at, "expected a digit after the decimal point");
@@ -194,7 +195,8 @@ static int take_clock(struct scan *s, int64_t *second_of_day, uint64_t *us) {
     if ((rc = take_digits(s, 2, 0, 59, "minute", &minute)) != 0)
         return rc;
     /* 60: a leap second, which Unix time counts as the first one of the next minute. */
-    if (take(s, ':') && ((rc = take_digits(s, 2, 0, 60, "second", &second)) != 0 || (rc = take_fraction(s, us)) != 0))
+    if (take(s, ':') &&
+        ((rc = take_digits(s, 2, 0, 60, "second", &second)) != 0 || (rc = take_fraction(s, true, us)) != 0))
         return rc;
     s->has_clock = true;
     *second_of_day = (int64_t)hour * 3600 + minute * 60 + second;
@@ -269,7 +271,7 @@ static int parse_epoch(struct scan *s, uint64_t *out) {
     uint64_t seconds, us;
     int rc;
 
-    if ((rc = take_integer(s, &seconds)) != 0 || (rc = take_fraction(s, &us)) != 0)
+    if ((rc = take_integer(s, &seconds)) != 0 || (rc = take_fraction(s, false, &us)) != 0)
         return rc;
     if (!at_end(s))
         return wrong(s, s->at, "expected seconds since 1970 after @, such as @1700000000.5");
@@ -356,7 +358,7 @@ static int take_span(struct scan *s, uint64_t *out) {
         uint64_t n, millionths, unit, part;
         int rc;
 
-        if ((rc = take_integer(s, &n)) != 0 || (rc = take_fraction(s, &millionths)) != 0)
+        if ((rc = take_integer(s, &n)) != 0 || (rc = take_fraction(s, false, &millionths)) != 0)
             return rc;
         skip_blanks(s);
         const char *before_unit = s->at;

@@ -325,7 +325,7 @@ active() {
     new_store
     echo '{"event_type":"One"}' | esdb-append -q a
     sleep 0.02 # sleep: the clock moves on
-    now=$(date +%s%6N)
+    now=${EPOCHREALTIME/[.,]/}
     sleep 0.02 # sleep: the clock moves on
     echo '{"event_type":"Two"}' | esdb-append -q a
     esdb-backup -q bk

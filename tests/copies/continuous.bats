@@ -67,7 +67,7 @@ newest() {
     restores shop
     assert_equal "$(stat -c %a back back/log/*01.log)" "$(stat -c %a shop shop/log/*01.log)"
     local time
-    time=$(date +%FT%T.%6N)
+    time=$(date +%FT%T.%N)
     events 3 b | esdb-append -q
     once t
     esdb-backup restore -q --to "$time" t earlier

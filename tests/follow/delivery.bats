@@ -219,7 +219,7 @@ SH
     events 3 s | esdb-append -q
     handler bad <<'SH'
 #!/bin/bash
-echo "$ESDB_POSITION $ESDB_ATTEMPT $(date +%s%3N)" >>tried
+echo "$ESDB_POSITION $ESDB_ATTEMPT $(($(date +%s%N) / 1000000))" >>tried
 [ "$ESDB_POSITION" != 1 ] || { echo 'no good' >&2; exit 3; }
 SH
     run_split deliver --exec --retries 3 --backoff 100ms -- ./bad

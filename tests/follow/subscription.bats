@@ -272,7 +272,7 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     events 5 s | esdb-append -q
     sleep 0.01 # sleep: the clock moves on
     local now
-    now=$(date +%s.%6N)
+    now=$(date +%s.%N)
     events 5 s 5 | esdb-append -q
     assert_equal "$(esdb-tail --name a s --from start --once | lines_of)" 10
     assert_equal "$(esdb-tail --name b s --from pos:7 --once | lines_of)" 3

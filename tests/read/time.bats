@@ -156,3 +156,10 @@ esdb-read: try 'esdb-read --help'"
     assert_message 2 "esdb-read: --since is after --until; swap them
 esdb-read: try 'esdb-read --help'"
 }
+
+@test "a clock may have the comma of date -Ins, but a duration may not" {
+    days
+    assert_equal "$(positions s --since 2025-01-09T12:00:00,000000000+00:00)" '8 9'
+    assert_equal "$(positions s --since 2025-01-09T12:00:00,000001000+00:00)" 9
+    run -2 esdb-read s --since '1,500s ago'
+}

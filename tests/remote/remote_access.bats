@@ -172,7 +172,7 @@ END
         done <<END
 \$import:order-x \$imported 0|system stream
 \$sub:order-x A 0|system stream
-order-1 A $(date +%s%6N)|the times of events cannot be set
+order-1 A ${EPOCHREALTIME/[.,]/}|the times of events cannot be set
 END
         frame order-1 A 0 >request
         expect 200 POST /tools/esdb-append/batch?address=x --data-binary @request 2>/dev/null

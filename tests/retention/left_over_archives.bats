@@ -86,7 +86,7 @@ lose_history() {
 @test "an archive in the middle of which a restore ends is not left over" {
     new_store store --segment-size 64K
     events 200 a | esdb-append -q
-    middle=$(date -u +%FT%T.%6NZ)
+    middle=$(date -u +%FT%T.%NZ)
     events 200 a 200 | esdb-append -q
     scavenge --archive=outside --keep 1 a
     events 200 a 400 | esdb-append -q
