@@ -165,6 +165,12 @@ TRUNCATED='account: events before version 2 were truncated'
     answers 1 esdb-read a --strict --jq '.data.n % 2'
 }
 
+@test "times of 17 digits are converted and subtracted without a warning" {
+    put a '{"from":13350000000123457,"to":13350000005123459}'
+    answers 1705526400 esdb-read a --strict --jq '(.data.from - 11644473600000000) / 1000000 | floor'
+    answers 5 esdb-read a --strict --jq '(.data.to - .data.from) / 1000000 | round'
+}
+
 @test "a person hears that a difference of nanoseconds is rounded" {
     put a '{"n":3,"from":1700000000000000001,"to":1700000000000000003}'
     run -0 esdb-read a --explain --jq '.data.to - .data.from'

@@ -120,8 +120,8 @@ struct esdb_text es_number_compute(const struct es_value *a, char sign, const st
     double x, y;
     if (!es_number_to_double(a, &x) || !es_number_to_double(b, &y))
         return ABSENT;
-    /* A difference or remainder may consist of the very digits that were lost. What goes to libjq gets a warning. */
-    if (sign != '*' && sign != '/' && (fabs(x) >= (double)ES_NUMBER_SMALL || fabs(y) >= (double)ES_NUMBER_SMALL))
+    /* A remainder consists of the very digits that were lost. What goes to libjq gets a warning. */
+    if (sign == '%' && fabs(x) >= (double)ES_NUMBER_SMALL)
         return ABSENT;
     switch (sign) {
     case '+':
