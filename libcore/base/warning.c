@@ -52,6 +52,7 @@ static const struct {
     [ES_WARN_IGNORED_OPTION] = {"ignored-option", .doubts_result = false},
     [ES_WARN_OLDER_VERSION] = {"older-version", .doubts_result = false},
     [ES_WARN_VOLATILE_ARCHIVES] = {"volatile-archives", .doubts_result = false},
+    [ES_WARN_TABLE_TITLE] = {"table-title", .doubts_result = false},
 };
 
 /* ---- names ---- */

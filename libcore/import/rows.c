@@ -494,7 +494,7 @@ static void doubt_row_above_header(struct es_ingest *g) {
 
     if (r->top.len == 0 || !r->is_below_one_cell || r->has_doubted_title)
         return;
-    es_warn_to(g->o->tell, g->o->context, ES_WARN_UNNAMED,
+    es_warn_to(g->o->tell, g->o->context, ES_WARN_TABLE_TITLE,
                "line %llu repeats the header, and the row above it is taken as data; if that is another title, import "
                "each table by itself",
                (unsigned long long)es_input_place(&g->in, g->in.begin).line);

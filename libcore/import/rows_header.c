@@ -142,7 +142,7 @@ static enum es_ingest_result keep_top(struct es_rows *r, const char *start, cons
 }
 
 static void warn_of_skipped_rows(const struct es_ingest *g) {
-    es_warn_to(g->o->tell, g->o->context, ES_WARN_UNNAMED,
+    es_warn_to(g->o->tell, g->o->context, ES_WARN_TABLE_TITLE,
                "lines 1 to %" PRIu64 " were skipped as a title, but could be rows; if they are a title, use "
                "--header-line %" PRIu64 ", otherwise --header-line 1 --ragged",
                g->rows.title_lines, g->rows.title_lines + 1);

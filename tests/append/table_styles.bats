@@ -87,11 +87,12 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     start_server
     for store in "$ESDB_STORE" "$URL"; do
         import "$list" --strict -S "$store"
-        assert_regex "$status $stderr" "^0 .*warning: lines 1 to 2 were skipped.*$advice\$"
+        assert_regex "$status $stderr" "^0 .*warning: lines 1 to 2 were skipped.*$advice \[table-title\]\$"
     done
     run -0 curl -fsi --data-binary @in "$URL/streams/http?type=T&csv&strict"
     assert_output --partial "$advice"
     gives '{"carl":"dora","left":7}' "$list" --header-line 3
+    gives '{"carl":"dora","left":7}' "$list" --no-warn table-title
     import "$list" --header-line 1 --ragged
     assert_equal "$DATA" '{"name":"ann"} {"name":"carl","column2":"left"} {"name":"dora","column2":7}'
     import 'One\nTwo\na,n\nx,1\n' --ragged
@@ -110,7 +111,7 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     gives '{"a":"x","b":1} {"a":"Tea","b":""} {"a":"Tea","b":""}' 'Tea,\na,b\nx,1\nTea,\nTea,\na,b\nTea,\n'
     import 'March,\na,b\nx,1\nApril,\na,b\n' --strict
     assert_equal "$status $DATA" '0 {"a":"x","b":1} {"a":"April","b":""}'
-    assert_regex "$stderr" 'warning: line 5 repeats the header.*another title'
+    assert_regex "$stderr" 'warning: line 5 repeats the header.*another title.*\[table-title\]'
 }
 
 @test "a row that begins like the title is stored when the import is stopped" {
