@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "libcore/os/calls.h"
@@ -27,11 +29,19 @@ static int failure_of(int error) {
     return is_impossible ? 0 : -error;
 }
 
+/* ext4 accepts a sync even if it is mounted read-only. It answers EROFS only after an error has made it stop writing. */
+static int failure_of_sync(int fd, int error) {
+    struct statfs fs;
+    bool is_aborted = error == EROFS && es_os.fstatfs(fd, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC;
+
+    return is_aborted ? -error : failure_of(error);
+}
+
 /* fdatasync would leave out the time of the last write, which helps to recognize a file. */
 int es_source_sync(int fd) {
     while (es_os.fsync(fd) != 0)
         if (errno != EINTR)
-            return failure_of(errno);
+            return failure_of_sync(fd, errno);
     return 0;
 }
 

@@ -78,8 +78,19 @@ failing() {
 @test "the import goes on where a sync is not supported" {
     assert_empty_stdout failing EINVAL logs --files 'logs/*'
     echo 4 >>logs/app.log
-    assert_empty_stdout failing EROFS logs/app.log --files 'logs/*'
+    assert_empty_stdout failing EOPNOTSUPP logs/app.log --files 'logs/*'
     has 1 2 3 4
+}
+
+@test "a sync that is refused as read-only is a failure only on ext4" {
+    if [ "$(stat -f -c %t .)" = ef53 ]; then
+        run -1 failing EROFS logs/app.log --files 'logs/*'
+        assert_output 'esdb-append: logs/app.log: cannot sync it to disk: Read-only file system'
+        "${IMPORT[@]}" --files 'logs/*'
+    else
+        assert_empty_stdout failing EROFS logs/app.log --files 'logs/*'
+    fi
+    has 1 2 3
 }
 
 @test "a file whose sync fails is reported and waits, while the others are imported" {
