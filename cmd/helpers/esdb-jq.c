@@ -516,7 +516,7 @@ static bool receive_start(void) {
     size_t head = offsetof(struct es_jq_start, mode);
 
     socket_get(&start, head);
-    if (start.magic != ES_JQ_MAGIC || start.version != ES_JQ_VERSION)
+    if (start.magic != ES_JQ_MAGIC || start.version < ES_JQ_VERSION_MIN || start.version > ES_JQ_VERSION)
         return false;
     socket_get((char *)&start + head, sizeof start - head);
     return start.mode <= ES_JQ_REDUCE && start.program_len <= ES_JQ_PROGRAM_MAX &&

@@ -21,7 +21,9 @@
 #include <stdint.h>
 
 #define ES_JQ_MAGIC 0x716a7365u /* "esjq" */
-#define ES_JQ_VERSION 2u
+#define ES_JQ_VERSION 3u
+/* The helper still serves this version, which differs only in having fewer flags, so running programs survive an upgrade. */
+#define ES_JQ_VERSION_MIN 2u
 #define ES_JQ_SEPARATOR '\x1e' /* cannot occur in JSON */
 #define ES_JQ_BINARY '='       /* cannot begin JSON */
 
