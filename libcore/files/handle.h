@@ -105,6 +105,13 @@ struct es_replaced {
     uint64_t seen_index;          /* the furthest horizon that the handle has had on a node */
 };
 
+/* What a reader has seen while the head page was of another mount: log/read_horizon.c. */
+struct es_remounted {
+    bool has_walked;
+    uint64_t synced;      /* of that page, before the last walk over the log */
+    uint64_t shown_index; /* the furthest horizon */
+};
+
 /* The parked events of the subscription that was last asked for, so that its records are read only once: subscription/parked.c. */
 struct es_parked_cache {
     char stream[FMT_STREAM_NAME_MAX + 1];
@@ -148,6 +155,7 @@ struct esdb {
     struct es_active active;
     struct es_live live;
     struct es_replaced replaced;
+    struct es_remounted remounted;
     struct es_seams *seams; /* owned: seams.h. NULL: the store is being created */
     struct es_parked_cache parked;
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */

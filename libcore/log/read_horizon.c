@@ -145,6 +145,24 @@ static uint64_t committed_on_node(esdb *db, const struct es_tail_scan *s) {
     return is_in_log ? by_head.index : s->committed;
 }
 
+/* Finds the newest whole frame by reading the log. */
+static int scan_for_newest(esdb *db, uint64_t *index, struct esdb_error *err) {
+    struct es_segment *seg;
+    struct es_tail_scan s = {0};
+    uint64_t lost;
+    int rc = last_readable(db, &seg, &lost, err);
+    if (rc == 0)
+        rc = es_scan_tail_unlocked(db, seg, &s, err);
+    *index = s.end.index;
+    return rc;
+}
+
+/* A frame that is written during a scan can look like damage, even before the head page tells of it. */
+static bool has_grown(esdb *db, const struct es_tail_scan *s) {
+    uint64_t newest;
+    return scan_for_newest(db, &newest, NULL) == 0 && newest > s->end.index;
+}
+
 /* Determines the visible part without a valid head page. If head is absent, or of another boot or place, no process has
  * written since the machine booted or the store was copied here: writers make it valid first. If it is damaged or of
  * another mount, a writer may be between writing and syncing: frames count once they are proven durable. */
@@ -166,12 +184,17 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
     if (es_head_valid(db) && visible_by_head(db, out, err) == 0 &&
         (head_progress(db) != progress || !head_is_old(db, out)))
         return 0; /* frames that a writer has synced since the walk are not missing */
-    if (was_remounted && es_head_of_other_mount(db) && head_progress(db) != progress &&
-        visible_by_head(db, out, NULL) == 0 && out->index >= s.end.index)
+    const bool met_writer = was_remounted && es_head_of_other_mount(db) &&
+                            (head_progress(db) != progress || (damaged && has_grown(db, &s))) &&
+                            visible_by_head(db, out, NULL) == 0;
+    if (met_writer && out->index >= s.end.index)
         return 0; /* the same for a writer that has not noticed the remount */
+    if (met_writer)
+        damaged = false; /* all that it has committed is intact, and the rest has changed since the walk */
     if (was_remounted && !at_rest)
         confirm_after_remount(db, seg, &s);
-    if (!damaged && !s.newer && !db->settings.replicated && (at_rest || db->confirmed_index >= s.end.index))
+    if (!damaged && !met_writer && !s.newer && !db->settings.replicated &&
+        (at_rest || db->confirmed_index >= s.end.index))
         es_notice_hidden_frames(db, &s);
     if (damaged && !s.newer)
         *out = up_to_damage(&s, lost);
@@ -188,6 +211,31 @@ static int visible_by_walk(esdb *db, struct es_horizon *out, struct esdb_error *
     out->newer = s.newer ? s.fault : NULL;
     out->newer_offset = s.fault_offset;
     return 0;
+}
+
+/* Returns whether a writer has synced through a head page of another mount since this handle walked the log. The walk has found
+ * what was committed before, and the page tells what was committed since. */
+static bool is_old_page_in_use(const esdb *db) {
+    return db->remounted.has_walked && es_head_valid_but_for_mount(db) && es_head_synced(db) > db->remounted.synced;
+}
+
+/* Determines the visible part with a head page of another mount. A walk may have shown frames that the page does not call
+ * committed yet, and those stay visible. */
+static int visible_after_remount(esdb *db, struct es_horizon *out, struct esdb_error *err) {
+    struct es_remounted *r = &db->remounted;
+    int rc;
+    if (is_old_page_in_use(db)) {
+        rc = visible_by_head(db, out, err);
+        if (rc == 0 && out->index < r->shown_index)
+            rc = walk_to(db, r->shown_index, out, err);
+    } else {
+        r->synced = es_head_synced(db);
+        rc = visible_by_walk(db, out, err);
+        r->has_walked = rc == 0;
+    }
+    if (rc == 0 && r->shown_index < out->index)
+        r->shown_index = out->index;
+    return rc;
 }
 
 /* Makes the head page valid as an appender does, but without changing the log, which only appenders do. Waits only
@@ -212,9 +260,13 @@ static void revive(esdb *db) {
     es_fix_wait_limits(were_fixed);
 }
 
-void es_horizon_stamp_head(esdb *db) {
-    if (es_writable(db) && !db->settings.replicated && es_head_lacks_stamp(db))
+bool es_horizon_stamp_head(esdb *db) {
+    if (!es_writable(db) || db->settings.replicated)
+        return false;
+    const bool is_due = es_head_lacks_stamp(db) || (es_head_of_other_mount(db) && !es_may_recover(db));
+    if (is_due)
         revive(db);
+    return is_due && es_head_valid(db) && !es_head_lacks_stamp(db);
 }
 
 int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error *err) {
@@ -233,10 +285,10 @@ static int find_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err
     int rc = es_head_valid(db) ? 0 : es_check_read(db, err);
     if (rc < 0)
         return rc;
-    if (!es_head_valid(db) && es_writable(db))
+    if (!es_head_valid(db) && es_writable(db) && !(db->settings.replicated && is_old_page_in_use(db)))
         revive(db);
     if (!es_head_valid(db))
-        return visible_by_walk(db, out, err);
+        return es_head_of_other_mount(db) ? visible_after_remount(db, out, err) : visible_by_walk(db, out, err);
     uint64_t progress = head_progress(db);
     rc = visible_by_head(db, out, err);
     if (rc < 0 || !head_is_old(db, out))
@@ -286,18 +338,6 @@ int es_horizon_reaching(esdb *db, uint64_t end_position, struct es_horizon *out,
     if (!db->copies_up && es_head_valid(db) && visible_by_head(db, out, NULL) == 0 && out->end_position >= end_position)
         return follow_replacement(db, out, err);
     return es_horizon(db, out, err);
-}
-
-/* Finds the newest whole frame by reading the log. */
-static int scan_for_newest(esdb *db, uint64_t *index, struct esdb_error *err) {
-    struct es_segment *seg;
-    struct es_tail_scan s = {0};
-    uint64_t lost;
-    int rc = last_readable(db, &seg, &lost, err);
-    if (rc == 0)
-        rc = es_scan_tail_unlocked(db, seg, &s, err);
-    *index = s.end.index;
-    return rc;
 }
 
 /* Syncs what was appended, unless another process is doing so. If a writer died during its sync, this writes its frames back
@@ -356,10 +396,11 @@ int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err) {
     const struct es_wait wait = es_wait_begin((uint64_t)db->lock_timeout_ms);
     uint64_t newest;
     for (;;) {
+        const bool page_tells_all = is_old_page_in_use(db);
         int rc = es_horizon(db, out, err);
         if (rc == 0)
             rc = es_horizon_is_whole(db, out, err);
-        if (rc < 0 || es_head_valid(db) || db->settings.replicated)
+        if (rc < 0 || es_head_valid(db) || page_tells_all || db->settings.replicated)
             return rc;
         rc = scan_for_newest(db, &newest, err);
         if (rc < 0 || out->index >= newest)

@@ -25,7 +25,7 @@ int es_horizon_is_whole(esdb *db, const struct es_horizon *v, struct esdb_error 
 
 /* Determines the visible part. With a valid head page, uses its watermarks. Otherwise, if this handle may write and the
  * log ends cleanly, makes the head page valid first; else walks the log. Never changes the log, and never fails because
- * of damage: everything readable is visible. */
+ * of damage: everything readable is visible. The watermarks of a page of another mount count once they are seen to advance. */
 int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err);
 
 /* The same for a caller that only needs the part before a position: *out may be behind, but not before that. */
@@ -41,8 +41,8 @@ int es_horizon_all(esdb *db, struct es_horizon *out, struct esdb_error *err);
  * process to do that. ESDB_EUNAVAILABLE: they did not become durable in time. */
 int es_horizon_settle(esdb *db, int timeout_ms, struct esdb_error *err);
 
-/* For a new handle that can write: rebuilds a head page that does not name its mount, before a read relies on it. On a node,
- * only the daemon can. */
-void es_horizon_stamp_head(esdb *db);
+/* For a new handle that can write: rebuilds a head page that does not name this mount, before a read relies on it. On a node,
+ * only the daemon can. An appender leaves a page of another mount to its recovery. Returns whether the page was rebuilt. */
+bool es_horizon_stamp_head(esdb *db);
 
 #endif

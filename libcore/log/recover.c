@@ -130,9 +130,10 @@ static int confirm_before_rest(esdb *db, struct es_segment *seg, const struct es
 }
 
 /* A new generation tells the writers that wait for a sync that their frames may be gone, and they fail. A page that is rebuilt
- * only for its stamp spares them that, so that an upgrade interrupts no running writer. */
+ * only for its stamp spares them that, so that neither an upgrade nor a clean remount interrupts a running writer. */
 static uint64_t choose_generation(const esdb *db, const struct es_tail_scan *s) {
-    bool may_stay = es_head_lacks_stamp(db) && es_head_has_other_writers(db) && s->end.index >= es_head_appended(db);
+    bool is_for_stamp = es_head_lacks_stamp(db) || (es_head_valid_but_for_mount(db) && !es_head_poisoned(db));
+    bool may_stay = is_for_stamp && es_head_has_other_writers(db) && s->end.index >= es_head_appended(db);
     return may_stay ? es_head_generation(db) : ES_NEW_GENERATION;
 }
 

@@ -151,6 +151,12 @@ static bool names_other_boot_or_place(const esdb *db) {
            h->inode != (uint64_t)db->head_inode || h->incarnation != db->settings.incarnation;
 }
 
+static bool has_intact_words(const struct fmt_head *h) {
+    uint64_t v;
+    return es_word_get(&h->generation, &v) && es_word_get(&h->appended, &v) && es_word_get(&h->synced, &v) &&
+           es_word_get(&h->committed, &v) && es_word_get(&h->in_progress, &v) && es_word_get(&h->poisoned, &v);
+}
+
 enum esdb_head_state es_head_state(const esdb *db) {
     const struct fmt_head *h = db->head;
     if (!h)
@@ -160,11 +166,7 @@ enum esdb_head_state es_head_state(const esdb *db) {
         return ESDB_HEAD_BAD;
     if (names_other_boot_or_place(db) || names_other_mount(db))
         return ESDB_HEAD_STALE;
-    uint64_t v;
-    if (!es_word_get(&h->generation, &v) || !es_word_get(&h->appended, &v) || !es_word_get(&h->synced, &v) ||
-        !es_word_get(&h->committed, &v) || !es_word_get(&h->in_progress, &v) || !es_word_get(&h->poisoned, &v))
-        return ESDB_HEAD_BAD;
-    return ESDB_HEAD_VALID;
+    return has_intact_words(h) ? ESDB_HEAD_VALID : ESDB_HEAD_BAD;
 }
 
 static bool is_intact(const struct fmt_head *h) {
@@ -177,6 +179,10 @@ bool es_head_of_other_boot(const esdb *db) {
 
 bool es_head_of_other_mount(const esdb *db) {
     return is_intact(db->head) && !names_other_boot_or_place(db) && names_other_mount(db);
+}
+
+bool es_head_valid_but_for_mount(const esdb *db) {
+    return es_head_of_other_mount(db) && db->head->version == FMT_HEAD_VERSION && has_intact_words(db->head);
 }
 
 bool es_head_excludes_writers(const esdb *db) {

@@ -2,7 +2,7 @@
  *
  * Changes to the page and to the live index are not synced, so both count only while the kernel keeps them in memory: during one
  * boot, and while the file system stays mounted. A stamp names the mount. Some writers cannot tell mounts apart (versions up to 1.1,
- * and processes without /sys). They make pages without a stamp, and go on using a page of another mount. */
+ * and processes without /sys/fs). They make pages without a stamp, and go on using a page of another mount. */
 #ifndef ES_LOG_SHARED_HEAD_H
 #define ES_LOG_SHARED_HEAD_H
 
@@ -32,6 +32,9 @@ bool es_head_of_other_boot(const esdb *db);
 /* Returns whether the head page is stale only because the file system was mounted again. Unlike after a boot, a writer may be
  * using it all the same. */
 bool es_head_of_other_mount(const esdb *db);
+
+/* The same, and every word is intact, so a writer that cannot tell mounts apart takes the page for valid. */
+bool es_head_valid_but_for_mount(const esdb *db);
 
 /* Returns whether the head page shows that nobody is writing, because every writer would have made it valid first. */
 bool es_head_excludes_writers(const esdb *db);

@@ -4,6 +4,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/files/segment.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
@@ -20,11 +21,12 @@ void es_erasure_watch_release(struct es_erasure_watch *w) {
     es_copies_release(&w->copies);
 }
 
-/* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. */
+/* Returns a word that changes before an erasure becomes visible; never 0. Without a head page nothing is written. With one of
+ * another mount, every commit may bring an erasure. */
 static uint64_t stamp_of(struct es_erasure_watch *w) {
     const struct fmt_head *head = w->db->head;
     uint64_t word = head ? atomic_load(&head->tombstones_end) : 0;
-    if (word != 0)
+    if (word != 0 && (word == w->stamp || !es_head_of_other_mount(w->db)))
         return word;
     if (es_monotonic_ms() >= w->look_ms) {
         w->look_ms = es_monotonic_ms() + LOOK_MS;
@@ -66,6 +68,41 @@ static int note_erasures(struct es_erasure_watch *w, struct esdb_error *err) {
     return rc == ESDB_END ? 0 : es_pass_on(err, rc, &why);
 }
 
+/* Returns whether a frame is intact and has no event of a "$meta:" stream. */
+static bool lacks_tombstones(const struct fmt_frame *f, const unsigned char *bytes) {
+    struct fmt_event e;
+    size_t bad, at = f->header_len;
+    if (fmt_frame_check(f, bytes, &bad))
+        return false;
+    for (uint32_t i = 0; i < f->count; i++, at += e.event_len)
+        if (fmt_event_decode(bytes + at, f->frame_len - at, &e) || fmt_is_meta(e.stream_id))
+            return false;
+    return true;
+}
+
+/* With a head page of another mount there is no live index, so a query would index the whole active segment after each commit.
+ * This reads only the new frames. In any doubt it returns true. */
+static bool may_have_new_erasures(struct es_erasure_watch *w, const struct es_horizon *v) {
+    struct es_segment *seg;
+    struct fmt_frame f;
+    if (!es_head_of_other_mount(w->db) || es_segment_get_current(w->db, v->segment, &seg, NULL) < 0 ||
+        seg->is_compressed || seg->header.rewritten_us != 0 || seg->size < v->end_offset ||
+        seg->header.first_position > w->known_end)
+        return true;
+    if (w->segment != v->segment) {
+        w->segment = v->segment;
+        w->offset = seg->header.header_len;
+    }
+    for (; w->offset < v->end_offset; w->offset += f.frame_len) {
+        const unsigned char *bytes = seg->map + w->offset;
+        const size_t room = (size_t)(v->end_offset - w->offset);
+        if (fmt_frame_decode(bytes, room, &f) || f.frame_len > room ||
+            (f.first_position + f.count > w->known_end && !lacks_tombstones(&f, bytes)))
+            return true;
+    }
+    return false;
+}
+
 static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_error *err) {
     struct es_horizon v;
     uint64_t tombstones_end = 0;
@@ -76,7 +113,7 @@ static int catch_up(struct es_erasure_watch *w, uint64_t stamp, struct esdb_erro
         return 0;
     }
     int rc = es_horizon(w->db, &v, err);
-    if (rc == 0 && v.end_position > w->known_end)
+    if (rc == 0 && v.end_position > w->known_end && may_have_new_erasures(w, &v))
         rc = note_erasures(w, err);
     if (rc < 0)
         return rc;

@@ -22,6 +22,9 @@ struct es_erasure_watch {
     uint64_t count;     /* rises with each erasure that is noted */
     uint8_t streams[ES_ERASURE_WATCH_BITS / 8]; /* by the hash of the name: the stream may be affected */
     struct es_copies copies;
+
+    /* With a head page of another mount: where the frames begin that were not searched yet. */
+    uint64_t segment, offset;
 };
 
 /* The reader knows the erasures before known_end. */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "format/limits.h"
 #include "libcore/append/remote_healing.h"
@@ -16,8 +17,10 @@
 #include "libcore/files/table_file.h"
 #include "libcore/filter/libjq/jq_idle.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/live.h"
 #include "libcore/index/version_cache.h"
 #include "libcore/log/live_handle.h"
+#include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/read_horizon.h"
 #include "libcore/log/shared_head.h"
@@ -196,6 +199,24 @@ static bool copy_up_active_segment(const esdb *db) {
     return rc == 0;
 }
 
+/* A program that only reads does not expect SIGXFSZ. */
+static bool is_file_size_limited(void) {
+    struct rlimit limit;
+    return getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+}
+
+/* A rebuild of the head page discards the live index, and each reader would index the active segment for itself until the next
+ * append. Readers can do without it, so this neither waits nor fails. */
+static void restore_live_index(esdb *db) {
+    struct es_tail tail;
+    if (is_file_size_limited() || !es_try_lock_bare(db))
+        return;
+    if (es_head_valid(db) && es_tail_load(db, &tail, NULL) == 0 && !tail.rolled && tail.mark.frame_offset != 0)
+        (void)es_live_prepare(db, &tail, 0, 0, false, NULL);
+    es_unlock_append(db);
+    es_live_close(db);
+}
+
 int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
     esdb *db = es_new_handle(path, flags);
     if (!db)
@@ -228,7 +249,8 @@ int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *e
         esdb_close(db);
         return rc;
     }
-    es_horizon_stamp_head(db);
+    if (es_horizon_stamp_head(db))
+        restore_live_index(db);
     *out = db;
     return 0;
 }

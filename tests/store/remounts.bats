@@ -4,7 +4,7 @@ load ../lib/load
 load ../lib/cluster
 
 teardown() {
-    exec 5>&-
+    exec 5>&- 6<&-
     cluster_stop
     wait
     ! mountpoint -q volume || umount volume
@@ -38,6 +38,10 @@ hiding() {
 
 word_at() {
     od -An -tx8 -j "$1" -N 8 "$ESDB_STORE/head"
+}
+
+remove_stamp() {
+    dd if=/dev/zero of="$ESDB_STORE/head" bs=8 seek=96 count=3 conv=notrunc status=none
 }
 
 # Appends two events to orders. Of the live index, only the header and the entries reach the disk, but not the buckets.
@@ -125,9 +129,79 @@ recovers_on() {
 @test "a reader that may write does not trust a head page without a stamp" {
     store_on ext4
     append_with_torn_index
-    dd if=/dev/zero of="$ESDB_STORE/head" bs=8 seek=96 count=3 conv=notrunc status=none
+    remove_stamp
     remount
     assert_equal "$(esdb-read orders --count)" 3
+}
+
+@test "the reader that stamps the head page leaves a live index" {
+    store_on ext4
+    for cause in remove_stamp remount; do
+        "$cause"
+        assert_equal "$(esdb-read orders --count)" 1
+        assert_file_exists "$ESDB_STORE"/log/*.live
+        assert_silent esdb-verify -q
+    done
+}
+
+@test "a reader without room for the live index says nothing and leaves nothing" {
+    store_on ext4
+    remove_stamp
+    run -0 strace -f -o trace -e inject=fallocate:error=ENOSPC -E ASAN_OPTIONS=detect_leaks=0 esdb-read orders --count
+    assert_output 1
+    grep -q ENOSPC trace
+    assert_equal "$(find "$ESDB_STORE/log" -name '*live*')" ''
+}
+
+@test "a rebuild after a clean remount keeps the generation only for a running writer" {
+    store_on ext4
+    local generation mount
+    generation=$(word_at 64) mount=$(word_at 768)
+    remount
+    mkfifo input
+    hiding /sys/fs esdb-append --batch 1 >receipts <input 3>&- &
+    exec 5>input
+    events 1 orders >&5
+    wait_for 60 test -s receipts
+    esdb-append -q --expect 1 -t Placed --no-data orders
+    assert_not_equal "$(word_at 768)" "$mount"
+    assert_equal "$(word_at 64)" "$generation"
+    events 1 orders >&5
+    exec 5>&-
+    wait $!
+    remount
+    assert_equal "$(esdb-read orders --jq .version | xargs)" '0 1 2 3'
+    assert_not_equal "$(word_at 64)" "$generation"
+}
+
+@test "a follower stops walking the log once it sees a writer use the old head page" {
+    store_on ext4
+    remount
+    strace -f -o trace -e trace=fdatasync -u nobody -E ASAN_OPTIONS=detect_leaks=0 \
+        timeout 60 esdb-tail orders --from start --limit 5 >shown 3>&- &
+    for version in 0 1 2 3; do
+        wait_for 60 grep -q "\"version\":$version" shown
+        hiding /sys/fs esdb-append -q -t Placed --no-data orders
+    done
+    wait $!
+    assert [ "$(grep -c 'fdatasync(' trace)" -le 2 ] # each walk that finds new frames syncs them
+}
+
+@test "a running read omits what a writer erases through the old head page" {
+    store_on ext4
+    new_store volume/large
+    events 20000 orders | esdb-append -q
+    open_to_others
+    remount
+    mkfifo output
+    as_nobody timeout 60 esdb-read orders >output 3>&- &
+    exec 6<output
+    read -r <&6
+    hiding /sys/fs esdb-append -q -t Placed --no-data other
+    head -n 5000 <&6 >/dev/null
+    hiding /sys/fs esdb-stream delete --hard --confirm orders orders
+    run -1 grep '"n":19999' <&6
+    wait $!
 }
 
 @test "readers keep up with a daemon that has not noticed the new mount" {
@@ -167,6 +241,8 @@ recovers_on() {
     events 2000 other | esdb-append -q --batch 100
     run -5 esdb-doctor -q --deep
     assert_output --partial 'orders: found version 1, expected 3; see "A stream has a version twice" in troubleshooting.md'
+    run -5 esdb-verify -q
+    assert_output --partial 'see "A stream has a version twice"'
     run -5 esdb-verify -q --repair
     assert_output --partial 'see "A stream has a version twice"'
 
