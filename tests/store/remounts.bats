@@ -223,6 +223,29 @@ recovers_on() {
     done
 }
 
+@test "frames that a daemon syncs during a walk are neither damage nor committed" {
+    store_on ext4
+    election_timeout=60s cluster_configure a b
+    sed -i 's|^store: a$|store: volume/a|' a.yaml
+    start_node a --bootstrap
+    start_node b
+    wait_for 30 healthy volume/a
+    esdb-append -q -S volume/a -t Placed --no-data order
+    kill_node b
+    # Only the reader sees another mount, so the daemon stays the leader. Each of its walks ends with a delay.
+    # shellcheck disable=SC2016 # for the inner shell
+    hiding /sys/fs/ext4 sh -c 'mkdir "$0" && exec "$@"' "/sys/fs/ext4/${LOOP##*/}" \
+        timeout 60 strace -o trace -e inject=munmap:delay_exit=150000 -E ASAN_OPTIONS=detect_leaks=0 \
+        esdb-read -S volume/a --all --count >count 3>&- &
+    local reader=$!
+    while kill -0 "$reader" 2>/dev/null; do
+        timeout 0.5 esdb-append -q -S volume/a -t Late --no-data late 2>/dev/null 3>&- &
+        sleep 0.05
+    done
+    wait "$reader"
+    assert_equal "$(cat count)" 1
+}
+
 @test "a user who may only read is not shown the last append unless it can be synced" {
     store_on ext4
     remount
