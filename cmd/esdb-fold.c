@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/fold/fold_fields.h"
 #include "cmd/fold/fold_run.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/excluded_day.h"
@@ -22,6 +23,8 @@ static const struct cmd_tool tool = {
                 "esdb-fold --reduce '.n += 1 | .last = $event.event_type' orders-1\n"
                 "esdb-fold --sum '.data.total' 'orders-*' -t OrderPlaced\n"
                 "esdb-fold --count '.data.total > 10' --all\n"
+                "# some members of each state\n"
+                "esdb-fold --per-stream 'orders-*' --fields stream,total -o table\n"
                 "# an earlier state\n"
                 "esdb-fold --upto 0 orders-1\n"
                 "# fold each stream, then merge the states\n"
@@ -75,7 +78,7 @@ static void take_options(struct cmd_fold_request *r) {
                        cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) | cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE);
     r->query.flags |= cmd_flag("right", ESDB_REVERSE);
     r->query.to_version = cmd_number("upto", r->query.to_version);
-    cmd_csv_check_options();
+    cmd_fold_take_output_options();
     r->has_upto = cmd_has("upto");
     r->name = cmd_text("name");
     r->change = cmd_has("change");
@@ -106,6 +109,8 @@ static void check(const struct cmd_fold_request *r) {
         cmd_usage_error("--init, --right and --save-snapshot only apply to tagged values and --reduce; leave them out");
     if (r->options.timeout_ms && kind != ESDB_FOLD_REDUCE && kind != ESDB_FOLD_COUNT)
         cmd_usage_error("--jq-timeout requires --reduce or --count");
+    if ((kind == ESDB_FOLD_SUM || kind == ESDB_FOLD_COUNT) && cmd_fold_has_fields() && !(flags & ESDB_FOLD_PER_STREAM))
+        cmd_usage_error("--sum and --count print one number, which has no members; leave out --fields");
     cmd_refuse_both("right", "save-snapshot");
 }
 

@@ -6,11 +6,12 @@ _esdb_value() {
     [ "$option $argument" = '-o FORMAT' ] && option=--output
     case $option in
     --output) case $tool in
-        esdb-trace) echo 'otlp json data table cloudevents csv tsv' ;;
-        esdb-read | esdb-tail | esdb-archive) echo 'json data table cloudevents csv tsv' ;;
+        esdb-trace) echo 'otlp json data table cloudevents csv tsv raw' ;;
+        esdb-read | esdb-tail | esdb-archive) echo 'json data table cloudevents csv tsv raw' ;;
+        esdb-fold) echo 'json table csv tsv raw' ;;
         *) echo 'json csv tsv' ;;
         esac ;;
-    --fields) _esdb_fields "$cur" ;;
+    --fields) [ "$tool" = esdb-fold ] || _esdb_fields "$cur" ;;
     --since | --until | --as-of | --at) echo 'now today yesterday tomorrow -1h -1d' ;;
     --to) [ "$tool" = esdb-backup ] && echo 'now today yesterday -1h -1d pos:' ;;
     --top-by) echo 'count sum min max mean distinct last' ;;

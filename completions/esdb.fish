@@ -55,9 +55,9 @@ if not set -q __esdb_completed
     function __esdb_value -a tool option argument
         switch $option
             case --output
-                echo json (contains $tool read tail trace archive; and echo data table cloudevents) csv tsv (test $tool = trace; and echo otlp)
+                echo json (contains $tool read tail trace archive; and echo data table cloudevents raw) (test $tool = fold; and echo table raw) csv tsv (test $tool = trace; and echo otlp)
             case --fields
-                echo '(__esdb_fields)'
+                test $tool = fold; or echo '(__esdb_fields)'
             case --since --until --as-of --at
                 echo now today yesterday tomorrow -1h -1d
             case --to

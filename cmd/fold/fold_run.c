@@ -9,26 +9,20 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/fold/fold_fields.h"
 #include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/ops/reader_checks.h"
 
 /* ---- printing ---- */
 
-static void print_result(const struct cmd_fold_request *r, const struct esdb_fold_result *result) {
-    if (cmd_csv_is_chosen()) {
-        cmd_fold_add_rows(result, r->options.flags & ESDB_FOLD_PER_STREAM);
-        return;
-    }
-    if (!(r->options.flags & ESDB_FOLD_PER_STREAM)) {
-        cmd_out_stored_json(cmd_stdout(), result->state);
-        cmd_out_text(cmd_stdout(), "\n");
-        return;
-    }
+/* The text is valid until the next call. */
+static struct esdb_text line_of_stream(const struct esdb_fold_result *result) {
     struct es_buffer *b = cmd_record();
 
     es_put_text(b, "stream_id", result->stream_id);
@@ -37,7 +31,25 @@ static void print_result(const struct cmd_fold_request *r, const struct esdb_fol
     if (result->snapshot_version >= 0)
         es_put_signed(b, "snapshot_version", result->snapshot_version);
     es_put_json(b, "state", result->state);
-    cmd_print_record(b);
+    es_put_end(b);
+    return cmd_buffer_text(b);
+}
+
+static void print_result(const struct cmd_fold_request *r, const struct esdb_fold_result *result) {
+    const bool is_of_stream = r->options.flags & ESDB_FOLD_PER_STREAM;
+
+    if (cmd_csv_is_chosen() && !cmd_fold_has_fields()) {
+        cmd_fold_add_rows(result, is_of_stream);
+        return;
+    }
+    const struct esdb_text json = is_of_stream ? line_of_stream(result) : result->state;
+
+    if (cmd_fold_has_fields()) {
+        cmd_fold_print_fields(json);
+        return;
+    }
+    cmd_out_stored_json(cmd_stdout(), json);
+    cmd_out_text(cmd_stdout(), "\n");
 }
 
 static int report_skipped(const esdb_fold *fold) {
@@ -96,6 +108,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         cmd_suggest_for_empty(db, &r->query);
     }
+    if (status == 0 && folded > 0)
+        cmd_fold_hint_at_missing_fields();
     if (status == 0 && folded > 1 && merges_category(r))
         es_hint("all streams that match are merged into one state; for a state of each, add --per-stream");
     if (status == 0 && r->exit_status && folded == 0) /* "none" is an answer that --strict may doubt too */
@@ -168,7 +182,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     esdb_fold *fold;
     int missing, skipped, status, past, rc;
 
-    if (r->options.flags & ESDB_FOLD_PER_STREAM)
+    cmd_fold_fields_begin();
+    if (r->options.flags & ESDB_FOLD_PER_STREAM && !cmd_fold_has_fields())
         cmd_records_begin(CMD_FOLD_STREAM_COLUMNS);
     if (print_absent(db, r))
         return 0;
@@ -179,6 +194,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (rc != 0)
         return cmd_report(rc, &err);
     es_fold_advise_options(fold);
+    if (r->options.kind == ESDB_FOLD_TAGGED || r->options.kind == ESDB_FOLD_REDUCE)
+        es_warn_of_mistakes_before_fold(r->query.select);
     esdb_fold_on_progress(fold, show_progress, &r->progress);
     uint64_t as_of_us;
     if (r->archive)
@@ -255,6 +272,7 @@ int cmd_fold_states(const struct cmd_fold_request *r) {
 
     if (rc != 0)
         return cmd_report(rc, &err);
+    cmd_fold_fields_begin();
     if (isatty(0))
         cmd_message("reading states from the terminal; press Ctrl-D to end");
     for (uint64_t number = 1; status == 0 && (len = getline(&line, &room, stdin)) >= 0; number++)

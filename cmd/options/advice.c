@@ -155,9 +155,6 @@ static bool add_other_way(struct es_buffer *b, const char *word) {
         {"--list --streams --list-streams -L", "esdb-read", "use esdb-stream list"},
         {"--tail", "esdb-read",
          "for the last N events, use esdb-tail -n N --until-end STREAM, or --reverse -n N to get the newest first"},
-        {"--no-header --no-headers --noheader --no-heading --noheadings --headerless-csv-output",
-         "esdb-read esdb-tail esdb-stream esdb-sub",
-         "for rows without a header, use -o csv | tail -n +2, or the same with tsv"},
         {"--format --input-format --log-format", "esdb-append",
          "use --json for JSON, --csv for a table with a header, or --lines for a log of text; esdb-read --parse "
          "combined later splits the lines of nginx or Apache into fields"},

@@ -10,7 +10,7 @@
 #define ROW_PIECE (1u << 20) /* a longer row is printed in pieces, so that many large cells need not fit into memory */
 
 static char separator; /* '\0': another format */
-static bool is_exact, has_printed_header;
+static bool is_exact, omits_header, has_printed_header;
 static struct es_buffer header, next_row; /* each cell is followed by a separator */
 
 /* ---- options ---- */
@@ -29,8 +29,9 @@ bool cmd_csv_is_chosen(void) {
 
 void cmd_csv_check_options(void) {
     is_exact = cmd_has("exact");
-    if (is_exact && !cmd_csv_is_chosen())
-        cmd_usage_error("--exact requires --output csv or tsv");
+    omits_header = cmd_has("no-header");
+    if ((is_exact || omits_header) && !cmd_csv_is_chosen())
+        cmd_usage_error("%s requires --output csv or tsv", is_exact ? "--exact" : "--no-header");
 }
 
 /* ---- cells ---- */
@@ -195,7 +196,7 @@ void cmd_csv_print_header(void) {
     if (header.len == 0 || has_printed_header)
         return;
     has_printed_header = true;
-    if (!cmd_client_variable("HAS_HEADER"))
+    if (!omits_header && !cmd_client_variable("HAS_HEADER"))
         print_line(&header);
 }
 

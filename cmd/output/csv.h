@@ -12,7 +12,7 @@
 void cmd_csv_choose(const char *format); /* any value of --output */
 bool cmd_csv_is_chosen(void);
 
-/* Call after the options. Exits 2 if --exact has no effect. */
+/* Call after the options. Exits 2 if --exact or --no-header has no effect. */
 void cmd_csv_check_options(void);
 
 /* ---- the header, which is printed with the first row ---- */

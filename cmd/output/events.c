@@ -13,10 +13,10 @@
 #include "cmd/options/program_arguments.h"
 #include "cmd/options/store.h"
 #include "cmd/output/cloudevents.h"
+#include "cmd/output/raw_value.h"
 #include "cmd/output/spread.h"
 #include "cmd/output/text_table.h"
 #include "cmd/output/transform.h"
-#include "format/text/json.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/columns.h"
@@ -37,6 +37,7 @@ static struct es_event_columns fields;
 static bool has_fields; /* they are those of --fields */
 static char terminator = '\n';
 static bool output_given, raw_strings;
+static bool is_raw_format; /* --output raw, which is -R for one field */
 static const char *own_format;
 static bool is_own, is_for_people, may_spread;
 static struct es_log_time *log_time; /* NULL: `time` is that of the append */
@@ -121,8 +122,9 @@ static void check_fields(void) {
 static void take_format(const struct cmd_given *g) {
     char choices[64];
 
-    snprintf(choices, sizeof choices, ES_OUTPUT_NAMES "%s%s", own_format ? ", " : "", own_format ? own_format : "");
-    if (es_has_word("raw cat text plain", g->value) && !es_has_word(choices, g->value))
+    snprintf(choices, sizeof choices, ES_OUTPUT_NAMES ", raw%s%s", own_format ? ", " : "",
+             own_format ? own_format : "");
+    if (es_has_word("cat text plain", g->value))
         cmd_usage_error("%s: invalid value '%s'; use -o data for the data alone, or -R --jq .data.KEY for one field "
                         "without quotes; the formats are %s",
                         g->option, g->value, choices);
@@ -130,10 +132,11 @@ static void take_format(const struct cmd_given *g) {
     int chosen = cmd_choice_of(g, choices);
 
     cmd_csv_choose(g->value);
-    is_own = chosen == ES_OUTPUTS;
+    is_raw_format = chosen == ES_OUTPUTS;
+    is_own = chosen > ES_OUTPUTS;
     if (is_own)
         return;
-    format = chosen;
+    format = is_raw_format ? ES_OUTPUT_JSON : chosen;
     check_fields();
 }
 
@@ -163,6 +166,7 @@ void cmd_output_option(struct cmd_given *g) {
         return;
     case ES_OPT_JSON:
         is_own = false;
+        is_raw_format = false;
         format = ES_OUTPUT_JSON;
         cmd_csv_choose("json");
         break;
@@ -171,6 +175,7 @@ void cmd_output_option(struct cmd_given *g) {
         cmd_csv_choose(g->value);
         return;
     case ES_OPT_EXACT:
+    case ES_OPT_NO_HEADER:
         break;
     case ES_OPT_OUTPUT:
         take_format(g);
@@ -197,7 +202,24 @@ static const struct es_event_columns *fields_or(const char *usual) {
     return &fields;
 }
 
+static bool prints_raw_field(void) {
+    return (raw_strings || is_raw_format) && format == ES_OUTPUT_JSON && has_fields && fields.count == 1;
+}
+
+static void check_raw(void) {
+    if (prints_raw_field())
+        return;
+    if (is_raw_format)
+        cmd_usage_error("--output raw needs --fields with exactly one name; otherwise use -o data for the data alone, "
+                        "-R with --jq, or -o tsv --no-header for several fields");
+    if (raw_strings && !cmd_transform_wanted())
+        cmd_usage_error(has_fields ? "-R prints exactly one field, and takes no other format; for several fields, use "
+                                     "-o tsv --no-header instead"
+                                   : "-R needs --jq or --jq-file, or --fields with one name");
+}
+
 void cmd_print_begin(void) {
+    check_raw();
     cmd_csv_check_options();
     if (cmd_csv_is_chosen() && terminator == '\0')
         cmd_usage_error("-0 cannot be used with --output csv or tsv; leave out -0");
@@ -301,20 +323,6 @@ static void print_fields(struct cmd_out *out, const struct esdb_event *e) {
 
 /* ---- only data ---- */
 
-/* Prints the text of a JSON string. */
-static void print_string(struct cmd_out *out, struct esdb_text json) {
-    struct fmt_json_value v = {json.at, json.len, '"', false};
-    char small[1024], *text = json.len <= sizeof small ? small : cmd_grow(NULL, json.len);
-    size_t len;
-
-    if (fmt_json_unescape(&v, text, &len) == 0)
-        cmd_out_plain(out, (struct esdb_text){text, len});
-    else
-        cmd_out_stored_json(out, json); /* a lone surrogate is not valid text */
-    if (text != small)
-        free(text);
-}
-
 static bool has_text_type(const struct esdb_event *e) {
     return e->data_content_type.len > 5 && fmt_text_begins(e->data_content_type, "text/");
 }
@@ -348,8 +356,8 @@ static bool is_binary_file(const struct esdb_event *e) {
 static void print_data(struct cmd_out *out, const struct esdb_event *e) {
     if (e->binary) {
         cmd_out_plain(out, e->data);
-    } else if (e->data.at && has_text_type(e) && e->data.at[0] == '"') {
-        print_string(out, e->data);
+    } else if (e->data.at && has_text_type(e)) {
+        cmd_print_raw_value(out, e->data);
     } else if (e->data.at) {
         cmd_out_stored_json(out, e->data);
     }
@@ -423,6 +431,25 @@ static void print_table(struct cmd_out *out, const struct esdb_event *e) {
             cmd_out_base64(out, e->data);
         else
             cmd_out_add(out, text.at, text.len);
+    }
+    cmd_out_add(out, &terminator, 1);
+}
+
+/* Prints the value of the only field. An event that lacks it has an empty line. */
+static void print_raw_field(struct cmd_out *out, const struct esdb_event *e) {
+    const struct es_event_column *f = fields.at;
+    char room[CMD_TIME_ROOM];
+    struct es_value v;
+
+    if (f->path.field == TIME) {
+        cmd_out_plain(out, cell(e, f, room));
+    } else if (is_binary(f, e)) {
+        cmd_out_base64(out, e->data);
+    } else if (es_column_value(f, e, &v)) {
+        if (v.kind == ES_STRING && !v.stored)
+            cmd_out_plain(out, v.text);
+        else
+            cmd_print_raw_value(out, text_of(&v, room));
     }
     cmd_out_add(out, &terminator, 1);
 }
@@ -513,8 +540,8 @@ void cmd_print_lines(struct cmd_out *out, struct esdb_text lines) {
 
         struct esdb_text line = {at, (size_t)(next - at)};
 
-        if (raw_strings && *at == '"')
-            print_string(out, line);
+        if (raw_strings)
+            cmd_print_raw_value(out, line);
         else
             cmd_out_stored_json(out, line);
         cmd_out_add(out, &terminator, 1);
@@ -541,6 +568,8 @@ void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
         print_for_people(out, e);
     else if (format == ES_OUTPUT_CLOUDEVENTS)
         print_cloudevent(out, e);
+    else if (prints_raw_field())
+        print_raw_field(out, e);
     else if (has_fields || out->terminal || out->color)
         print_fields(out, e);
     else
@@ -592,7 +621,8 @@ const struct es_preparer *cmd_fields_preparer(void) {
 
     if (cmd_csv_is_chosen())
         return &csv;
-    return format == ES_OUTPUT_JSON && has_fields && !out->terminal && !out->color ? &json : NULL;
+    return format == ES_OUTPUT_JSON && has_fields && !prints_raw_field() && !out->terminal && !out->color ? &json
+                                                                                                          : NULL;
 }
 
 void cmd_print_prepared(struct cmd_out *out, struct esdb_text prepared) {

@@ -65,8 +65,6 @@ void cmd_transform_begin(void) {
 
     if (timeout_ms > 0 && !program && !cmd_prints_groups() && !cmd_was_given("top-by"))
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
-    if (!program && cmd_output_is_raw())
-        cmd_usage_error("-R needs --jq or --jq-file");
     if (!program)
         return;
     if (!cmd_output_is_plain())

@@ -9,7 +9,8 @@
 #include "libcore/filter/syntax/jq_arguments.h"
 #include "libcore/filter/syntax/lexer.h"
 
-#define DEPTH_MAX 200u /* a chain of steps nests without limit, but the stack has one */
+#define DEPTH_MAX 200u     /* a chain of steps nests without limit, but the stack has one */
+#define SHOWN_NAME_MAX 60u /* so that a message has room for it three times */
 
 static bool is_call(const struct es_syntax *s, const char *name) {
     return s->kind == ES_SYNTAX_CALL && s->first && fmt_text_is(s->name, name);
@@ -34,6 +35,24 @@ const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABS
                  field, step);
     else
         snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write .data%s", step, step);
+    return room;
+}
+
+/* Advising only .data.status would select the streams that ever had a status, instead of those that have it now. */
+static const char *describe_absent_field_before_fold(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
+    const struct esdb_text name = s->last->name;
+    const bool is_plain = name.len > 0 && name.len <= SHOWN_NAME_MAX && es_jq_name_length(name) == name.len;
+    const struct esdb_text member = is_plain && !fmt_text_is(name, "state") ? name : FMT_TEXT("NAME");
+    const struct esdb_text absent = is_plain ? name : FMT_TEXT("such member");
+    const int len = (int)member.len;
+
+    if (es_field_for_short_name(name))
+        return es_describe_absent_field(s, room);
+    snprintf(
+        room, ES_ABSENT_FIELD_ROOM,
+        "events have no %s%.*s, and filters choose events before the fold; to choose states, replace the filter with "
+        "--per-stream | jq 'select(.state.%.*s == ...)'; to fold only some events, write .data.%.*s",
+        is_plain ? "." : "", (int)absent.len, absent.at, len, member.at, len, member.at);
     return room;
 }
 
@@ -118,7 +137,7 @@ struct es_mistakes es_find_mistakes(const struct es_syntax *condition) {
     return found;
 }
 
-void es_warn_of_mistakes(struct esdb_text condition) {
+static void warn_of_mistakes(struct esdb_text condition, const char *(*describe)(const struct es_syntax *, char *)) {
     if (!condition.at)
         return;
 
@@ -130,10 +149,17 @@ void es_warn_of_mistakes(struct esdb_text condition) {
     if (found.tests_assignment)
         es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, ES_ASSIGNMENT_ADVICE);
     if (found.absent_field)
-        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the condition: %s",
-                     es_describe_absent_field(found.absent_field, room));
+        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the condition: %s", describe(found.absent_field, room));
     if (found.compares_capture)
         es_warn_once(ES_WARN_TEXT_ORDER, "a capture is text, which in jq is greater than every number; convert it, "
                                          "as in (capture(\"(?<ms>[0-9]+)\").ms | tonumber) > 100");
     es_pool_release(&memory);
+}
+
+void es_warn_of_mistakes(struct esdb_text condition) {
+    warn_of_mistakes(condition, es_describe_absent_field);
+}
+
+void es_warn_of_mistakes_before_fold(struct esdb_text condition) {
+    warn_of_mistakes(condition, describe_absent_field_before_fold);
 }

@@ -18,6 +18,10 @@ struct es_mistakes es_find_mistakes(const struct es_syntax *condition);
 /* Warns of each mistake in a condition whose input is an event. The condition may be absent. */
 void es_warn_of_mistakes(struct esdb_text condition);
 
+/* The same for the filter of a fold, whose author may have meant a member of the state. Call it before the events are read: an
+ * audience that sums up then hears this advice instead of the cursor's. */
+void es_warn_of_mistakes_before_fold(struct esdb_text condition);
+
 /* Returns whether the node takes a member from its input that no event has. */
 bool es_is_absent_field(const struct es_syntax *s);
 

@@ -10,11 +10,11 @@ const struct es_option es_color_options[] = {
 };
 
 const struct es_option es_output_options[] = {
-    {'o', "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, cloudevents",
+    {'o', "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, raw, cloudevents",
      ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents",
      .other_names = "--format --output-format --csv --tsv --table --pretty --oneline --data --data-only --payload "
                     "--body --value-only --ocsv --opprint"},
-    ES_EXACT_OPTION(NULL),
+    ES_CSV_OPTIONS(NULL),
     {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS,
      .other_names = "-J --jsonl --ndjson --ojson --compact-output"},
     {0, "fields", "NAMES", "print only these fields, in this order, like time,type,data.city", ES_OPT_FIELDS,
@@ -26,8 +26,8 @@ const struct es_option es_output_options[] = {
     {0, "jq-file", "FILE", "read the program of --jq from FILE", ES_OPT_JQ_FILE, .flags = ES_ONCE},
     {0, "jq-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_JQ_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
-    {'R', "raw-output", NULL, "with --jq: print strings without quotes", ES_OPT_RAW_OUTPUT,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .rest_help = "with jq: strings without their quotes"},
+    {'R', "raw-output", NULL, "with --jq or one field: print strings without quotes", ES_OPT_RAW_OUTPUT,
+     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .rest_help = "with jq or one field: strings without their quotes"},
     {'0', "null", NULL, "end each item with a NUL character instead of a newline", ES_OPT_NULL,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "end each item with NUL instead of a newline",
      .other_names = "-z -Z --print0 --zero-terminated"},

@@ -18,7 +18,8 @@ enum {
     ES_OPT_LIST_OUTPUT,
     ES_OPT_EXACT,
     ES_OPT_NO_WARN,
-    ES_OPT_STRICT
+    ES_OPT_STRICT,
+    ES_OPT_NO_HEADER
 };
 
 /* The values of --output, in the same order. The setting defaults.output has the first ones. */
@@ -36,18 +37,21 @@ enum es_output {
 
 /* Rows for the actions that print lists or states. */
 /* clang-format off */
-#define ES_EXACT_OPTION(for_actions)                                                                              \
+#define ES_CSV_OPTIONS(for_actions)                                                                               \
     {0, "exact", NULL, "with --output csv or tsv: write values unchanged, for programs rather than spreadsheets", \
      ES_OPT_EXACT, .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),                          \
-     .rest_help = "with output=csv or tsv: values unchanged, for programs rather than spreadsheets"}
+     .rest_help = "with output=csv or tsv: values unchanged, for programs rather than spreadsheets"},             \
+    {0, "no-header", NULL, "with --output csv or tsv: leave out the line that names the columns",                 \
+     ES_OPT_NO_HEADER, .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .actions = (for_actions),                           \
+     .other_names = "--no-headers --noheader --no-heading --noheadings --headerless-csv-output"}
 #define ES_TABLE_OPTIONS(for_actions)                                                \
     {'o', "output", "FORMAT", "json, or csv or tsv with a header", ES_OPT_LIST_OUTPUT, \
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),           \
      .other_names = "--format --csv --tsv"},                                         \
-    ES_EXACT_OPTION(for_actions)
+    ES_CSV_OPTIONS(for_actions)
 /* clang-format on */
 
-extern const struct es_option es_table_options[]; /* the same for all actions, and for routes */
+extern const struct es_option es_table_options[]; /* the same for routes */
 extern const struct es_option es_store_options[], es_color_options[], es_output_options[], es_consistency_options[];
 extern const struct es_option es_consistent_option[]; /* only the first of those */
 extern const struct es_option es_warning_options[];

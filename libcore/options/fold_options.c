@@ -30,7 +30,7 @@ const struct es_option es_fold_how_options[] = {
 const struct es_option es_fold_instead_options[] = {
     {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", .flags = ES_REMOTE,
      .rest_help = "a jq program: . is the state, $event the event",
-     .other_names = "--jq --reducer --expr --program --script --exec --fields --with -e"},
+     .other_names = "--jq --reducer --expr --program --script --exec --with -e"},
     {0, "reduce-file", "FILE", "the same, with the program in this file", .flags = ES_NEWER,
      .other_names = "--jq-file --from-file --file -f"},
     {0, "sum", "PATH", "sum the numbers at a path such as .data.total", .flags = ES_REMOTE,
@@ -65,6 +65,17 @@ const struct es_option es_fold_snapshot_options[] = {
     {0},
 };
 
+static const struct es_option output_options[] = {
+    {0, "fields", "NAMES", "print only these members of the state, like status,address.city",
+     .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .other_names = "--columns --cols --only --pick"},
+    {'o', "output", "FORMAT", "json, or csv or tsv with a header; with --fields also table or raw",
+     .flags = ES_BY_ADDRESS | ES_NEWER, .other_names = "--format --csv --tsv"},
+    {'R', "raw-output", NULL, "with one field: print its value, a string without quotes",
+     .flags = ES_BY_ADDRESS | ES_SINCE_1_3},
+    ES_CSV_OPTIONS(NULL),
+    {0},
+};
+
 const struct es_option_group es_fold_groups[] = {
     {"Folding", es_fold_how_options},
     {"Instead of the default fold", es_fold_instead_options},
@@ -78,7 +89,7 @@ const struct es_option_group es_fold_groups[] = {
     ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
     ES_GROUP_COLOR,
-    {"Tables", es_table_options},
+    {"Output", output_options},
     ES_GROUP_WARNINGS,
     {0},
 };

@@ -119,7 +119,7 @@ static const char *other_type(const struct http_request *r) {
         return sv_table_type(r);
     if (sv_parameter(r, "null") || (output && strcmp(output, "data") == 0))
         return "application/octet-stream";
-    return sv_parameter(r, "raw-output") || (output && strcmp(output, "table") == 0) ? HTTP_TEXT : NULL;
+    return sv_parameter(r, "raw-output") || (output && es_has_word("table raw", output)) ? HTTP_TEXT : NULL;
 }
 
 bool sv_offer_events(struct http_request *r) {

@@ -274,7 +274,7 @@ esdb-read: try 'esdb-read --help'"
     check '--count takes no argument' --count=3
     check "-n: '-1' is not a number" -n -1 --all
     check "--limit: '18446744073709551616' is not a number" --limit 18446744073709551616 --all
-    check "--output: invalid value 'xml'; use json, data, table, cloudevents, csv, tsv" --output xml --all
+    check "--output: invalid value 'xml'; use json, data, table, cloudevents, csv, tsv, raw" --output xml --all
     check "--color: invalid value 'blue'; use auto, always, never" --color blue --all
     check "--fields: there is no field 'foo'; a member of the data is data.foo" --fields data,foo --all
     check '--fields: data appears twice' --fields data,data --all

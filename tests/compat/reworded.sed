@@ -81,3 +81,8 @@ s/the oldest events may be removed/let esdb-scavenge remove the oldest events/
 }
 # Imports that run for long wait longer.
 /^option\tesdb-append\t/s/a lock, or for a cluster's majority; default 5s/a lock or a cluster; default 5s, but 10min with --follow or an open pipe/
+# One field can be printed raw, and a fold prints chosen members.
+s/\twith --jq: print strings/\twith --jq or one field: print strings/
+s/"with jq: strings without/"with jq or one field: strings without/
+s/table (columns), csv, tsv, cloudevents/table (columns), csv, tsv, raw, cloudevents/
+/^option\tesdb-fold\t/s/csv or tsv with a header$/&; with --fields also table or raw/

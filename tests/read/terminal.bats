@@ -90,7 +90,7 @@ for line in sys.stdin: print(sum(2 if unicodedata.east_asian_width(c) == "W" els
     assert_output "$(printf 'order-1\n12\na\tb\nc')"
     run esdb-read --all -R
     assert_failure 2
-    assert_line 'esdb-read: -R needs --jq or --jq-file'
+    assert_line 'esdb-read: -R needs --jq or --jq-file, or --fields with one name'
     # Who means jq's -r is told, at a terminal only.
     run at_terminal 80 "esdb-read --all --jq .version -r"
     assert_output --partial "jq's -r is -R here"

@@ -32,15 +32,16 @@ advises() {
 }
 
 @test "the advice for -o raw, --tail and --no-header gives that output" {
-    advises 'use -o data for the data alone, or -R --jq .data.KEY' esdb-read s -o raw
+    advises 'use -o data for the data alone, or -R --jq .data.KEY' esdb-read s -o text
+    advises 'use -o data for the data alone, -R with --jq' esdb-read s -o raw
     assert_equal "$(esdb-read s -o data)" $'a\nb\nc'
     esdb-append -q -t Seen -d city=Oslo visits
     assert_equal "$(esdb-read visits -R --jq .data.city)" Oslo
     advises 'use esdb-tail -n N --until-end STREAM, or --reverse -n N' esdb-read s --tail 2
     assert_equal "$(esdb-tail -n 2 --until-end s -o data)" $'b\nc'
     assert_equal "$(esdb-read --reverse -n 2 s -o data)" $'c\nb'
-    advises 'use -o csv | tail -n +2' esdb-read s --no-header
-    assert_equal "$(esdb-read s --fields version,data -o csv | tail -n +2)" $'0,a\n1,b\n2,c'
+    advises 'requires --output csv or tsv' esdb-read s --no-header
+    assert_equal "$(esdb-read s --fields version,data -o csv --no-header)" $'0,a\n1,b\n2,c'
 }
 
 @test "the advice for truncate --keep says that a scavenge removes the events" {
