@@ -13,6 +13,7 @@
 #include "cmd/append/cursor_options.h"
 #include "cmd/append/delivered_input.h"
 #include "cmd/append/event_options.h"
+#include "cmd/append/single_file.h"
 #include "cmd/config/addresses.h"
 #include "cmd/options/long_running.h"
 #include "libcore/base/shell_word.h"
@@ -159,6 +160,9 @@ static void parse_option(struct parsed *p, const struct cmd_given *g) {
 static void check_event(struct parsed *p) {
     struct esdb_import_options *o = &p->request.import;
 
+    if (cmd_has_single_file())
+        cmd_usage_error("%s builds an event from arguments; leave it out to import the file of --files",
+                        p->event.given);
     if (o->form == ESDB_IMPORT_VALUES)
         cmd_usage_error("%s builds an event from arguments; leave out --json, which reads standard input",
                         p->event.given);
@@ -208,6 +212,8 @@ static void check(struct parsed *p) {
         cmd_usage_error("%s", err.text);
     if (es_mapping_names_file(o) && !cmd_has("files"))
         cmd_usage_error("--map: {file.path}, {file.name} and {file.folder} require --files");
+    if (es_mapping_names_file(o) && cmd_has_single_file())
+        cmd_usage_error("--map: {file.path}, {file.name} and {file.folder} require --resume NAME");
     if (es_import_check_fitting(o, &p->request.dialect, &err) != 0)
         cmd_usage_error("%s", err.text);
     p->append.cursor = cmd_cursor_options(o);
@@ -338,7 +344,7 @@ static void choose_waits(const struct parsed *p) {
         return;
     if (cmd_has("follow") || fmt_text(getenv("ESDB_SUBSCRIPTION")).len > 0)
         cmd_wait_long();
-    else if (!p->event.given && !cmd_has("files"))
+    else if (!p->event.given && (!cmd_has("files") || cmd_has_single_file()))
         cmd_wait_long_for_pipe();
 }
 
@@ -369,8 +375,12 @@ int main(int argc, char **argv) {
         return cmd_finish(cmd_print_cursor(&args));
     esdb_import_options_init(&p.request.import);
     parse(&p, &args);
+    if (cmd_has_single_file())
+        cmd_open_single_file();
     choose_waits(&p);
     status = append_to_store(&p);
+    if (status == 0 && cmd_has_single_file())
+        cmd_hint_at_repeated_file();
     free(p.expectations);
     es_append_release(&p.request);
     free(p.append.seen);

@@ -261,6 +261,9 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         form++;
     if (args->count == 2 && strcmp(word, "verify") == 0)
         cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
+    if (args->count == form->operands + 1 && !cmd_was_given("store") && form->action != CHECK &&
+        es_has_word(form->options, "store"))
+        cmd_usage_error("%s takes %s; name the store with -S STORE", form->name, form->usage);
     if (args->count != form->operands)
         cmd_usage_error("%s takes %s", form->name, form->usage);
     for (const struct es_option_group *g = groups; g->title; g++)

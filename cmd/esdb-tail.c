@@ -113,7 +113,8 @@ static void take_named_options(struct tail *t) {
 /* Rejects options that cannot be used with --name. */
 static void check_named(const struct tail *t, bool has_lines) {
     if (has_lines)
-        cmd_usage_error("-n cannot be used with --name: use --from to set where a subscription begins");
+        cmd_usage_error("-n cannot be used with --name: use --limit N to stop after N events, or --from to set where a "
+                        "subscription begins");
     if (t->until_end)
         cmd_usage_error("--until-end cannot be used with --name: --once does the same");
     if (t->heartbeat || t->cursor_file)

@@ -11,6 +11,7 @@
 #include "cmd/append/file_spellings.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/append/file_sync.h"
+#include "cmd/append/single_file.h"
 #include "cmd/config/addresses.h"
 #include "cmd/process/notify.h"
 #include "libcore/base/each.h"
@@ -42,8 +43,10 @@ struct run {
 
 /* Returns whether the operand is probably the second file of a pattern that the shell has expanded. */
 static bool is_second_file(const char *operand) {
-    const char *first = cmd_text("files");
+    const char *first = cmd_text("files"), *suffix = strrchr(first, '.');
 
+    if (cmd_has_single_file() && suffix && fmt_text_ends(fmt_text(operand), suffix) && strcmp(operand, first) != 0)
+        return access(operand, F_OK) == 0;
     return strlen(operand) > strlen(first) && fmt_text_begins(fmt_text(operand), first) && access(operand, F_OK) == 0;
 }
 
@@ -59,10 +62,12 @@ void cmd_append_files_check(const struct cmd_args *args) {
             cmd_usage_error("--%s requires --files", dependent[i]);
     if (!cmd_has("files"))
         return;
-    if (!cmd_has("resume"))
+    if (!cmd_has("resume") && !cmd_has_single_file())
         cmd_usage_error("--files requires --resume NAME, under which the store keeps the progress");
     if (args->count > 1 || (args->count == 1 && is_second_file(args->operands[0])))
         cmd_usage_error("too many arguments; quote the pattern of --files, so that the shell does not expand it");
+    if (cmd_has_single_file())
+        return;
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         if (cmd_has(refused[i]))
             cmd_usage_error("--%s cannot be used with --files; leave it out, or give one file on standard input",

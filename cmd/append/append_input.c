@@ -17,6 +17,7 @@
 #include "cmd/append/decompress.h"
 #include "cmd/append/receipts.h"
 #include "cmd/append/reused_source.h"
+#include "cmd/append/single_file.h"
 #include "cmd/common/cmd.h"
 #include "cmd/options/long_running.h"
 #include "format/system_streams.h"
@@ -411,7 +412,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
 
     if (a->lacks_cause && !options.idempotent && !options.source.at)
         return report_missing_cause(a->cause);
-    if (cmd_has("files"))
+    if (cmd_has("files") && !cmd_has_single_file())
         return cmd_append_files(a, db);
     options.receipts = a->quiet ? NULL : print_receipts;
     options.tell = tell;

@@ -12,6 +12,7 @@
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/hints.h"
+#include "cmd/select/misspelt.h"
 #include "libcore/options/unclear_time.h"
 
 void cmd_prepare(const struct cmd_tool *tool) {
@@ -85,7 +86,9 @@ int cmd_open_store(unsigned flags, esdb **out) {
         cmd_leave_store(*out);
     if (status == 0 && (status = cmd_check_abbreviations(*out)) != 0)
         cmd_leave_store(*out);
-    if (status == 0)
+    if (status == 0) {
+        cmd_warn_of_joined_types(*out);
         cmd_give_hints(*out);
+    }
     return status;
 }

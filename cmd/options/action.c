@@ -7,7 +7,7 @@ static bool is_other_name(const char *word, const char *action) {
     static const struct {
         const char *actions, *other_names;
     } rows[] = {
-        {"list", "ls all count names"},
+        {"list", "all count names"},
         {"info show status load", "info show status describe inspect get view stat stats"},
         {"load", "read cat latest restore"},
         {"create save register issue add", "create add new put make"},

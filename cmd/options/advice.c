@@ -1,6 +1,7 @@
 /* advice.c: see advice.h. */
 #include "cmd/options/advice.h"
 
+#include "cmd/options/aliases.h"
 #include "cmd/process/process.h"
 #include "libcore/base/nearest_name.h"
 #include "libcore/options/tools.h"
@@ -133,7 +134,8 @@ static const struct es_option *find_referred(const struct referral *r, const cha
 
 static void add_other_tool(struct es_buffer *b, const char *separator, const char *word) {
     for (size_t i = 0; i < sizeof referrals / sizeof *referrals; i++) {
-        const struct es_option *o = find_referred(&referrals[i], word);
+        const char *usual = is_long(word) ? cmd_usual_name(referrals[i].to, CMD_ALIAS_OPTION, word) : NULL;
+        const struct es_option *o = find_referred(&referrals[i], usual ? usual : word);
 
         if (o) {
             es_buffer_printf(b, "%s%s has ", separator, referrals[i].to);
@@ -152,6 +154,8 @@ static bool add_other_way(struct es_buffer *b, const char *word) {
         {"--stream --stream-id --stream-name --topic --category --prefix -s",
          "esdb-append esdb-read esdb-tail esdb-fold esdb-stream esdb-sub esdb-snapshot esdb-scavenge",
          "give the STREAM as an argument, without an option"},
+        {"-A -B -C --after-context --before-context --context", "esdb-read",
+         "for the lines around a match, use esdb-read STREAM -o data | grep -a -C 3 TEXT"},
         {"--list --streams --list-streams -L", "esdb-read", "use esdb-stream list"},
         {"--tail", "esdb-read",
          "for the last N events, use esdb-tail -n N --until-end STREAM, or --reverse -n N to get the newest first"},

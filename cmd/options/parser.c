@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "cmd/options/advice.h"
+#include "cmd/options/aliases.h"
 #include "libcore/options/common_options.h"
 
 const struct es_option cmd_help_options[] = {
@@ -204,6 +205,43 @@ static char *next_word(const struct cmd_args *args) {
     return at < args->argc ? args->argv[at] : NULL;
 }
 
+static void replace_option_alias(const struct cmd_args *args) {
+    char typed[TYPED_ROOM], note[2 * TYPED_ROOM];
+    const char *word = next_word(args);
+    const char *usual = word ? cmd_usual_name(cmd_tool_name(), CMD_ALIAS_OPTION, without_value(word, typed)) : NULL;
+
+    if (!usual)
+        return;
+    if (strchr(usual, '=') && strchr(word, '='))
+        cmd_usage_error("%s takes no argument", typed);
+    snprintf(note, sizeof note, "%s was read as %s", typed, usual);
+    cmd_add_usage_note(fmt_text(note));
+    args->argv[optind > 0 ? optind : 1] = new_word("", usual, word + strlen(typed));
+}
+
+/* The value is VERSION or STREAM=VERSION. */
+static void replace_expected_alias(struct cmd_given *g) {
+    const char *equals = strrchr(g->value, '='), *version = equals ? equals + 1 : g->value;
+    const char *usual = cmd_usual_name(cmd_tool_name(), CMD_ALIAS_EXPECTED, version);
+
+    if (!usual)
+        return;
+    char *stream = new_word("", g->value, "");
+
+    stream[version - g->value] = '\0';
+    g->value = new_word("", stream, usual);
+}
+
+static void replace_action_alias(const struct cmd_args *args) {
+    const bool is_parked = args->count > 1 && strcmp(args->operands[0], "parked") == 0;
+    const enum cmd_alias_place place = is_parked ? CMD_ALIAS_PARKED_ACTION : CMD_ALIAS_ACTION;
+    char **action = &args->operands[is_parked ? 1 : 0];
+    const char *usual = args->count > 0 ? cmd_usual_name(cmd_tool_name(), place, *action) : NULL;
+
+    if (usual)
+        *action = new_word("", usual, "");
+}
+
 /* Treats "-20" as "-n 20", as head and tail do, if the tool has -n. */
 static void take_bare_number(const struct cmd_args *args) {
     int at = optind > 0 ? optind : 1;
@@ -291,6 +329,7 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
 
     do {
         take_relative_time(args);
+        replace_option_alias(args);
         word = next_word(args);
         take_bare_number(args);
         expand(args);
@@ -300,6 +339,7 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     } while (answer == 1);
     if (answer == -1) {
         end_options(args);
+        replace_action_alias(args);
         return NULL;
     }
     if (asks_for_version(args, answer))
@@ -325,6 +365,8 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
 
     struct cmd_given *g = cmd_give(o, name, take_value(args, o));
 
+    if (strcmp(o->name, "expect") == 0)
+        replace_expected_alias(g);
     if (answer >= VAL_BASE)
         g->typed = (struct esdb_text){word + 2, strcspn(word + 2, "=")};
     if (!optarg && optind < args->argc && args->argv[optind][0] != '-')

@@ -5,6 +5,7 @@
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
 #include "cmd/select/any_event.h"
+#include "cmd/select/misspelt.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
@@ -131,6 +132,21 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
     return is_before && !es_has_removed_until(db, epoch_us + DAY_US);
 }
 
+/* Returns whether it gave the hint. Events whose time was not raised have only .epoch_us. */
+static bool hint_at_raised_times(esdb *db, const struct esdb_query *q, uint64_t count) {
+    const bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since"));
+    const bool may_mislead = cmd_has("log-time") ? count == 0 : has_date || q->until_us < UINT64_MAX;
+
+    for (const struct cmd_given *g = cmd_first("log-time"); g; g = cmd_next(g))
+        if (strstr(g->value, "original_epoch_us"))
+            return false;
+    if (!may_mislead || q->limit == 0 || !cmd_has_raised_times(db, q))
+        return false;
+    es_hint("--raise-times has changed the time of some events; for their own time, use --since and --until with "
+            "--log-time .metadata.original_epoch_us --log-time .epoch_us");
+    return true;
+}
+
 static void hint_at_log_time(esdb *db, const struct esdb_query *q) {
     bool has_until = cmd_has("until");
     bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
@@ -193,8 +209,10 @@ void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_arch
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
     if (!es_is_watched())
         return;
-    hint_at_log_time(db, q);
-    hint_at_time_of_append(db, q);
+    if (!hint_at_raised_times(db, q, count)) {
+        hint_at_log_time(db, q);
+        hint_at_time_of_append(db, q);
+    }
     if (q->limit == 0) /* no result was wanted */
         return;
     hint_at_distinct();

@@ -5,6 +5,7 @@
 
 #include "cmd/options/arguments.h"
 #include "cmd/process/served.h"
+#include "cmd/select/query_options.h"
 #include "format/text/json_path.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/nearest_name.h"
@@ -32,7 +33,6 @@ static esdb_cursor *open_newest(esdb *db, struct esdb_query *q) {
     esdb_cursor *cursor = NULL;
 
     q->flags |= ESDB_REVERSE;
-    q->step_max = EVENTS_MAX;
     (void)esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL);
     es_audience_swap(user);
     return cursor;
@@ -98,32 +98,44 @@ static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name
     return !exists && nearest->name[0];
 }
 
-/* Returns false if that would take long to find out. */
-static bool selects_nothing(esdb *db, struct esdb_query *q) {
-    struct esdb_event e;
-    esdb_cursor *cursor = open_newest(db, q);
-    bool is_empty = cursor && next_silently(cursor, &e) == ESDB_END;
-
-    esdb_cursor_close(cursor);
-    return is_empty;
-}
-
 static struct esdb_query query_of_all(void) {
     struct esdb_query q;
 
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
+    q.step_max = EVENTS_MAX;
     return q;
+}
+
+/* Returns 0 if an event has the type, and ESDB_END if none has. Anything else leaves it open. A step_max of 0 is no limit. */
+static int find_type(esdb *db, struct esdb_text type, uint64_t step_max) {
+    struct esdb_query q = query_of_all();
+    struct esdb_event e;
+
+    q.types = &type;
+    q.type_count = 1;
+    q.step_max = step_max;
+
+    esdb_cursor *cursor = open_newest(db, &q);
+    const int rc = cursor ? next_silently(cursor, &e) : ESDB_EUNAVAILABLE;
+
+    esdb_cursor_close(cursor);
+    return rc;
 }
 
 static void suggest_type(esdb *db, struct esdb_text type) {
     struct es_nearest_name nearest = {.given = type};
-    struct esdb_query typed = query_of_all(), all = query_of_all();
+    struct esdb_query all = query_of_all();
 
-    typed.types = &type;
-    typed.type_count = 1;
-    if (!has_wildcard(type) && selects_nothing(db, &typed) && find_nearest(db, &all, type_of, &nearest))
+    if (!has_wildcard(type) && find_type(db, type, EVENTS_MAX) == ESDB_END && find_nearest(db, &all, type_of, &nearest))
         es_hint("no event has the type %s; did you mean %s?", ES_SHELL_TEXT(type), ES_SHELL_WORD(nearest.name));
+}
+
+void cmd_suggest_types(esdb *db, const struct esdb_query *q) {
+    if (!es_is_watched() || !may_read_all() || q->flags & (ESDB_INVERT | ESDB_UPCAST))
+        return;
+    for (const struct cmd_given *g = cmd_first("type"); g; g = cmd_next(g))
+        suggest_type(db, fmt_text(g->value));
 }
 
 static void suggest_category(esdb *db, struct esdb_text pattern) {
@@ -157,6 +169,39 @@ static bool greps_for_line_break(void) {
     return false;
 }
 
+static bool has_joined_types;
+
+/* Adds " --type A --type B" for the list "A,B". Returns false unless all of these types exist. */
+static bool split_types(esdb *db, const char *list, struct es_buffer *options) {
+    while (*list) {
+        const struct esdb_text type = {list, strcspn(list, ",")};
+
+        if (type.len == 0 || find_type(db, type, 0) != 0)
+            return false;
+        es_buffer_printf(options, " --type %s", ES_SHELL_TEXT(type));
+        list += type.len + strspn(list + type.len, ", ");
+    }
+    return true;
+}
+
+/* This is no sample, because a script must get the same warning in a store of any size. */
+void cmd_warn_of_joined_types(esdb *db) {
+    if (has_joined_types || cmd_selection()->flags & ESDB_UPCAST || !may_read_all())
+        return;
+    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
+        struct es_buffer options = {0};
+
+        if (g->row->id != ES_OPT_TYPE || !strchr(g->value, ',') || find_type(db, fmt_text(g->value), 0) != ESDB_END)
+            continue;
+        if (split_types(db, g->value, &options)) {
+            es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "no event has the type %s; for several types, repeat the option:%.*s",
+                    ES_SHELL_WORD(g->value), (int)options.len, cmd_buffer_text(&options).at);
+            has_joined_types = true;
+        }
+        es_buffer_release(&options);
+    }
+}
+
 static void hint_at_list(const char *option) {
     for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
         if (strchr(g->value, ',')) {
@@ -172,8 +217,10 @@ static bool has_member(struct esdb_text json, struct esdb_text key) {
     return json.len > 0 && *json.at == '{' && fmt_json_member(json, key, &value);
 }
 
-/* Returns whether the newest events of the query's streams have this key in their data, and never in their metadata. */
-static bool is_only_in_data(esdb *db, const struct esdb_query *q, struct esdb_text key) {
+enum key_place { NOWHERE, ONLY_IN_DATA, IN_METADATA };
+
+/* Returns where the newest events of the query's streams have this key. */
+static enum key_place find_key(esdb *db, const struct esdb_query *q, struct esdb_text key) {
     struct esdb_query sample = query_of_all();
     bool is_in_data = false, is_in_metadata = false;
     struct esdb_event e;
@@ -189,7 +236,13 @@ static bool is_only_in_data(esdb *db, const struct esdb_query *q, struct esdb_te
         is_in_metadata = has_member(e.metadata, key);
     }
     esdb_cursor_close(cursor);
-    return is_in_data && !is_in_metadata;
+    if (is_in_metadata)
+        return IN_METADATA;
+    return is_in_data ? ONLY_IN_DATA : NOWHERE;
+}
+
+bool cmd_has_raised_times(esdb *db, const struct esdb_query *q) {
+    return find_key(db, q, FMT_TEXT("original_epoch_us")) == IN_METADATA;
 }
 
 /* Like --where, the advised condition finds both 7 and "7". */
@@ -217,15 +270,15 @@ void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
         es_hint("--grep finds plain text; for a regular expression, add -E");
     if (greps_for_line_break())
         es_hint("a line break is part of the text of --grep; for several texts, repeat the option: --grep A --grep B");
-    hint_at_list("type");
+    if (!has_joined_types)
+        hint_at_list("type");
     hint_at_list("tag");
     for (size_t i = 0; i < q->where_count; i++)
-        if (is_only_in_data(db, q, q->where[i].key))
+        if (find_key(db, q, q->where[i].key) == ONLY_IN_DATA)
             hint_at_data(q->where[i]);
     if (!may_read_all())
         return;
     for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_LITERAL | ESDB_REGEX)); i++)
         suggest_category(db, q->streams[i]);
-    for (const struct cmd_given *g = cmd_first("type"); g && !(q->flags & ESDB_UPCAST); g = cmd_next(g))
-        suggest_type(db, fmt_text(g->value));
+    cmd_suggest_types(db, q);
 }

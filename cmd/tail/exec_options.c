@@ -59,6 +59,16 @@ static void recommend_variable(char *const *argv) {
                     placeholder, variable);
 }
 
+/* Returns whether the command line ends like "--exec ./handler". Any later word could be meant for either program. */
+static bool ends_with_handler(const struct cmd_args *args) {
+    const struct cmd_given *g = cmd_last("exec");
+    const char *word = g ? g->operand_after : NULL;
+
+    if (!word || word != args->operands[args->count - 1] || (g->next && !g->next->is_configured))
+        return false;
+    return fmt_begins(word, "./") || fmt_begins(word, "/");
+}
+
 void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     const char *clients = cmd_is_served() ? cmd_client_variable("COMMAND") : NULL; /* it runs there */
     const struct cmd_given *first = cmd_first_of(es_tail_exec_options);
@@ -77,6 +87,8 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
             cmd_usage_error("%s needs --exec or --exec-loop", first->option);
         return;
     }
+    if (args->behind == 0 && ends_with_handler(args))
+        args->behind = 1;
     if (args->behind == 0 && !clients)
         cmd_usage_error(
             "--exec and --exec-loop need a command after --, as in --exec -- ./handler, or --exec -- sh -c 'SCRIPT'");

@@ -297,6 +297,8 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     if (!t->until_end) {
         if (!cmd_link_selected())
             cmd_check_streams(db, &t->q, "no such stream yet, waiting for it");
+        if (!t->has_cursor)
+            cmd_suggest_types(db, &t->q);
         return 0;
     }
     *missing = cmd_link_selected() ? 0 : cmd_check_streams(db, &t->q, "no such stream");

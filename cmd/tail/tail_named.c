@@ -11,6 +11,7 @@
 #include "cmd/select/as_of.h"
 #include "cmd/select/file_names.h"
 #include "cmd/select/link_option.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/tail/tail.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
@@ -270,6 +271,7 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
 
     if (!es_is_watched())
         return;
+    cmd_suggest_types(db, &t->q);
 
     int rc = t->o.consume.change ? ESDB_ENOTFOUND : esdb_subscription_open(db, fmt_text(t->name), 0, &s, NULL);
 

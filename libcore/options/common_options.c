@@ -12,7 +12,7 @@ const struct es_option es_color_options[] = {
 const struct es_option es_output_options[] = {
     {'o', "output", "FORMAT", "json (default), data (the data alone), table (columns), csv, tsv, raw, cloudevents",
      ES_OPT_OUTPUT, .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "json (default), data, table or cloudevents",
-     .other_names = "--format --output-format --csv --tsv --table --pretty --oneline --data --data-only --payload "
+     .other_names = "--output-format --csv --tsv --table --pretty --oneline --data --data-only --payload "
                     "--body --value-only --ocsv --opprint"},
     ES_CSV_OPTIONS(NULL),
     {0, "json", NULL, "same as --output json, even on a terminal", ES_OPT_JSON, .flags = ES_BY_ADDRESS,

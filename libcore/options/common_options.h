@@ -47,7 +47,7 @@ enum es_output {
 #define ES_TABLE_OPTIONS(for_actions)                                                \
     {'o', "output", "FORMAT", "json, or csv or tsv with a header", ES_OPT_LIST_OUTPUT, \
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),           \
-     .other_names = "--format --csv --tsv"},                                         \
+     .other_names = "--csv --tsv"},                                                  \
     ES_CSV_OPTIONS(for_actions)
 /* clang-format on */
 

@@ -55,7 +55,7 @@ const struct es_option es_fold_named_options[] = {
 const struct es_option es_fold_snapshot_options[] = {
     {0, "upto", "VERSION", "fold up to this version of the stream, inclusive", .flags = ES_REMOTE,
      .rest_help = "fold up to this version, inclusive", .rest_argument = "N",
-     .other_names = "--version --versions --to --at --to-version --at-version --until-version --max-version --revision "
+     .other_names = "--version --versions --to --to-version --at-version --until-version --max-version --revision "
                     "--limit -n"},
     {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot",
      .flags = ES_REMOTE | ES_REQUIRED, .rest_help = "save the state if at least N events came after the last snapshot",

@@ -35,7 +35,7 @@ const struct es_option es_read_result_options[] = {
     {0, "count-by", "KEYS", "count by type, stream, hour, day, data.city, ...",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER | ES_ONCE,
      .rest_help = "count by type, stream, category, day, hour, month, year, or a path",
-     .other_names = "--group-by --groupby --group --by --per --histogram --bucket --interval --uniq --unique "
+     .other_names = "--groupby --group --by --per --histogram --bucket --interval --uniq --unique "
                     "--frequency --tally --stats --aggregate --summary"},
     {0, "sum", "PATH", "add up the numbers at PATH, like .data.total, for each group or for all events",
      .flags = STATISTIC, .rest_help = "the sum of the numbers there, for each group or for all events; may be repeated",
@@ -45,7 +45,7 @@ const struct es_option es_read_result_options[] = {
     {0, "max", "PATH", "the largest number or string at PATH; time: the last time", .flags = STATISTIC | ES_SINCE_0_5,
      .other_names = "--maximum --highest"},
     {0, "mean", "PATH", "the mean of the numbers at PATH, or the share of a condition",
-     .flags = STATISTIC | ES_SINCE_0_5, .other_names = "--avg --average"},
+     .flags = STATISTIC | ES_SINCE_0_5, .other_names = "--average"},
     {0, "distinct", "PATH", "the number of different values at PATH", .flags = STATISTIC | ES_SINCE_0_5,
      .other_names = "--count-distinct --cardinality"},
     {0, "last", "PATH", "the value at PATH in the last event that has one", .flags = STATISTIC | ES_SINCE_0_5},

@@ -67,12 +67,12 @@ const struct es_option es_filter_options[] = {
      .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
     {0, "select", "EXPR", "only events for which this jq expression is true, like '.data.total > 100'", ES_OPT_SELECT,
      .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE, .rest_help = "for which this jq expression is true",
-     .other_names = "--filter --query --condition --expr --if"},
+     .other_names = "--filter --query --condition --expr --if --exclude-type --not-type"},
     {0, "select-file", "FILE", "read the expression of --select from FILE", ES_OPT_SELECT_FILE, .flags = ES_ONCE},
     {0, "select-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_SELECT_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
     {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE,
-     .other_names = "--not --exclude --except --exclude-type --not-type --without --invert-grep --grep-v"},
+     .other_names = "--not --exclude --except --without --invert-grep --grep-v"},
     {0},
 };
 

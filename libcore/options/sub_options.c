@@ -10,7 +10,7 @@ static const struct es_option options[] = {
 const struct es_option es_sub_create_options[] = {
     {0, "from", "WHERE", "begin at start (default), end, a POSITION or a TIME", .flags = ES_REMOTE,
      .rest_help = "where a new one begins: start (default), end, a position or a time", .actions = "create",
-     .other_names = "--start --offset --since --from-beginning"},
+     .other_names = "--start --offset --since"},
     {0, "group", NULL, "let several processes share it, with esdb-tail --group", .flags = ES_BY_ADDRESS,
      .actions = "create"},
     {0},

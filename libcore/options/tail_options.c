@@ -7,7 +7,7 @@ const struct es_option es_tail_follow_options[] = {
     {'f', "follow", NULL, "wait for new events; this is the default", .flags = ES_ON_CLIENT | ES_SINCE_1_1,
      .other_names = "--watch --live -F -w"},
     {0, "from", "WHERE", "begin at: start, end, POSITION (or pos:POSITION), TIME", .flags = ES_BY_ADDRESS,
-     .other_names = "--from-beginning --from-start --from-end --from-now --from-position --beginning --earliest "
+     .other_names = "--from-start --from-end --from-now --from-position --beginning --earliest "
                     "--latest --offset --start --after --new --no-tail --version"},
     {0, "since", "TIME", "begin at this time: 2025-11-23T15:04, @SECONDS, -2h, yesterday", ES_OPT_SINCE,
      .flags = ES_BY_ADDRESS},

@@ -273,7 +273,7 @@ imports() {
 # bats test_tags=quick
 @test "-q is silent about empty input, and options that do not go with --files are refused" {
     assert_empty_stdout esdb-append -q --lines -t Line app < <(:)
-    run -2 esdb-append --files x
+    run -2 esdb-append --files 'x*'
     assert_output --partial 'requires --resume'
     run -2 esdb-append --follow
     assert_output --partial 'requires --files'

@@ -216,7 +216,7 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
 
 @test "only a person is told what else may have been meant" {
     requests
-    heard_by person 'repeat the option' esdb-read web --type error,warn
+    heard_by person 'repeat the option' esdb-read web --type error,absent
     heard_by person 'did you mean error?' esdb-read web --type eror
     heard_by person 'plain text' esdb-tail web --until-end --grep 'a|b'
     heard_by nobody esdb esdb-read web -E --grep 'x|z'
