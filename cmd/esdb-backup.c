@@ -65,7 +65,7 @@ static const struct cmd_tool tool = {
                 "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
                 "restore --salvage [--erasures STORE] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
-    .main_options = "with-archive follow tar verify to salvage quiet store",
+    .main_options = "with-archive follow tar verify to salvage store",
     .examples = "# later runs copy the active segment and new or rewritten ones\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"

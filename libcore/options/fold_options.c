@@ -69,7 +69,7 @@ static const struct es_option output_options[] = {
     {0, "fields", "NAMES", "print only these members of the state, like status,address.city",
      .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .other_names = "--columns --cols --only --pick"},
     {'o', "output", "FORMAT", "json, or csv or tsv with a header; with --fields also table or raw",
-     .flags = ES_BY_ADDRESS | ES_NEWER, .other_names = "--format --csv --tsv"},
+     .flags = ES_BY_ADDRESS | ES_NEWER, .other_names = "--csv --tsv"},
     {'R', "raw-output", NULL, "with one field: print its value, a string without quotes",
      .flags = ES_BY_ADDRESS | ES_SINCE_1_3},
     ES_CSV_OPTIONS(NULL),

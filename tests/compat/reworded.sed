@@ -86,3 +86,5 @@ s/\twith --jq: print strings/\twith --jq or one field: print strings/
 s/"with jq: strings without/"with jq or one field: strings without/
 s/table (columns), csv, tsv, cloudevents/table (columns), csv, tsv, raw, cloudevents/
 /^option\tesdb-fold\t/s/csv or tsv with a header$/&; with --fields also table or raw/
+# Limits on memory and tasks reduce the number of threads.
+s/threads (default: one per core)/threads (default: by cores and limits)/
