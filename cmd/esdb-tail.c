@@ -50,7 +50,7 @@ static const struct cmd_tool tool = {
              "those variables: an event whose value the shell would interpret fails.\n"
              "--jq, --output, --fields and -0 determine what the command reads on its standard input.\n"
              "Damaged parts of the log are reported, with status 5. A subscription stops there; others skip them.\n"
-             "--strict stops at a warning that doubts the result, with status 9, and saves no progress past it.\n"
+             "--strict exits 9 at a warning that the result may be wrong, and saves no progress past it.\n"
              "\n"
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
              "They are tried in this order; prefix the list with random: to balance the load.",
