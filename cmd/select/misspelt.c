@@ -245,9 +245,13 @@ bool cmd_has_raised_times(esdb *db, const struct esdb_query *q) {
     return find_key(db, q, FMT_TEXT("original_epoch_us")) == IN_METADATA;
 }
 
+static bool prints_states(void) {
+    return strcmp(cmd_tool_name(), "esdb-fold") == 0 && !cmd_has("sum") && !cmd_has("count") && !cmd_has("stats");
+}
+
 /* Like --where, the advised condition finds both 7 and "7". */
 static void hint_at_data(struct esdb_where where) {
-    struct es_buffer key = {0}, value = {0}, condition = {0};
+    struct es_buffer key = {0}, value = {0}, condition = {0}, choice = {0};
 
     if (es_jq_name_length(where.key) == where.key.len)
         es_buffer_add_text(&key, where.key);
@@ -256,8 +260,17 @@ static void hint_at_data(struct esdb_where where) {
     es_put_text(&value, NULL, where.value);
     es_buffer_printf(&condition, ".data.%.*s? | tostring == %.*s", (int)key.len, cmd_buffer_text(&key).at,
                      (int)value.len, cmd_buffer_text(&value).at);
-    es_hint("--where looks only at the metadata; for the data, use --select %s",
-            ES_SHELL_TEXT(cmd_buffer_text(&condition)));
+    es_buffer_printf(&choice, "select(.state.%.*s? | tostring == %.*s)", (int)key.len, cmd_buffer_text(&key).at,
+                     (int)value.len, cmd_buffer_text(&value).at);
+    if (prints_states())
+        es_hint(
+            "--where looks only at the metadata, and filters choose events before the fold; to choose states, "
+            "replace the filter and any --fields with --per-stream | jq %s; to fold only some events, use --select %s",
+            ES_SHELL_TEXT(cmd_buffer_text(&choice)), ES_SHELL_TEXT(cmd_buffer_text(&condition)));
+    else
+        es_hint("--where looks only at the metadata; for the data, use --select %s",
+                ES_SHELL_TEXT(cmd_buffer_text(&condition)));
+    es_buffer_release(&choice);
     es_buffer_release(&key);
     es_buffer_release(&value);
     es_buffer_release(&condition);

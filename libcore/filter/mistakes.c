@@ -50,8 +50,8 @@ static const char *describe_absent_field_before_fold(const struct es_syntax *s, 
         return es_describe_absent_field(s, room);
     snprintf(
         room, ES_ABSENT_FIELD_ROOM,
-        "events have no %s%.*s, and filters choose events before the fold; to choose states, replace the filter with "
-        "--per-stream | jq 'select(.state.%.*s == ...)'; to fold only some events, write .data.%.*s",
+        "events have no %s%.*s, and filters choose events before the fold; to choose states, replace the filter and "
+        "any --fields with --per-stream | jq 'select(.state.%.*s == ...)'; to fold only some events, write .data.%.*s",
         is_plain ? "." : "", (int)absent.len, absent.at, len, member.at, len, member.at);
     return room;
 }

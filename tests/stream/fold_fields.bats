@@ -62,3 +62,12 @@ prints() {
     program=${program%%\'*}
     assert_equal "$(esdb-fold --per-stream 'order-*' | jq "${program/.../\"placed\"}" | jq -r .stream_id)" order-2
 }
+
+@test "so does the hint for --where with a member of the data" {
+    run -0 script -qec "esdb-fold --per-stream 'order-*' --where status=placed --fields stream" /dev/null </dev/null
+    assert_output --partial 'replace the filter and any --fields with'
+    local advice=${output#*--fields with }
+    assert_equal "$(eval "esdb-fold 'order-*' ${advice%%;*}" | jq -r .stream_id)" order-2
+    run -0 script -qec "esdb-fold 'order-*' --where status=placed --count true" /dev/null </dev/null
+    assert_output --partial 'for the data, use --select'
+}
