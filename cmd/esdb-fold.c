@@ -77,6 +77,8 @@ static void take_options(struct cmd_fold_request *r) {
                        cmd_flag("skip-invalid", ESDB_FOLD_SKIP_INVALID) | cmd_flag("per-stream", ESDB_FOLD_PER_STREAM) |
                        cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) | cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE);
     r->query.flags |= cmd_flag("right", ESDB_REVERSE);
+    if (cmd_has("upto") && cmd_text("upto")[strspn(cmd_text("upto"), "0123456789")] != '\0')
+        cmd_add_usage_note(FMT_TEXT("for the state at a time, use --as-of TIME"));
     r->query.to_version = cmd_number("upto", r->query.to_version);
     cmd_fold_take_output_options();
     r->has_upto = cmd_has("upto");

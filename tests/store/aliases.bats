@@ -68,6 +68,12 @@ use_every_alias() {
     assert_output --partial 'esdb-read has --mean'
 }
 
+@test "--at with a time leads to --as-of" {
+    run -2 esdb-fold web --at 2020-01-01
+    assert_output --partial 'use --as-of TIME'
+    assert_equal "$(esdb-fold web --as-of now)" '{"n":6}'
+}
+
 @test "--files with one file and no --resume reads it like standard input" {
     printf 'a\nb' >a.log
     run -0 esdb-append -q --strict --lines -t Line --files a.log app <&-
