@@ -101,7 +101,7 @@ static void add_remedies(struct es_buffer *b, const char *introduction, const st
     }
 }
 
-/* Where one tool does a job that people expect of another. The same name alone proves nothing: --no-header is about input in
+/* Where one tool does a job that people expect of another. The same name alone proves nothing: --csv is about input in
  * esdb-append, but whoever gives it to esdb-read means the output. */
 static const struct referral {
     const char *from, *to;

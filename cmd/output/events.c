@@ -211,10 +211,10 @@ static void check_raw(void) {
         return;
     if (is_raw_format)
         cmd_usage_error("--output raw needs --fields with exactly one name; otherwise use -o data for the data alone, "
-                        "-R with --jq, or -o tsv --no-header for several fields");
+                        "-R with --jq, or -o tsv for several fields");
     if (raw_strings && !cmd_transform_wanted())
         cmd_usage_error(has_fields ? "-R prints exactly one field, and takes no other format; for several fields, use "
-                                     "-o tsv --no-header instead"
+                                     "-o tsv instead"
                                    : "-R needs --jq or --jq-file, or --fields with one name");
 }
 
