@@ -240,7 +240,7 @@ recovers_on() {
     local reader=$!
     while kill -0 "$reader" 2>/dev/null; do
         timeout 0.5 esdb-append -q -S volume/a -t Late --no-data late 2>/dev/null 3>&- &
-        sleep 0.05
+        sleep 0.05 # sleep: the pace of the appends
     done
     wait "$reader"
     assert_equal "$(cat count)" 1
