@@ -93,16 +93,22 @@ static bool lies_ahead(const struct es_seek *seek) {
 
 #define SKIPS_ALL "%s: the time lies in the future, so this skips all that waits (%" PRIu64 " event%s)"
 
+static void report_positions(const esdb_subscription *s, const struct es_seek *seek,
+                             const struct es_sub_checkpoints *old) {
+    if (old->count > 1)
+        es_notice("%s: moved all %u partitions to position %" PRIu64 "; the slowest was at %" PRIu64, s->name,
+                  old->count, seek->position, old->lowest);
+    else
+        es_notice("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
+}
+
 static void report(const esdb_subscription *s, const struct es_seek *seek, const struct es_sub_checkpoints *old) {
     struct es_seek_effect effect = {0};
     struct esdb_error why = {0};
     if (old->lowest == seek->position && old->highest == seek->position)
         return;
-    if (old->count > 1)
-        es_hint("%s: moved all %u partitions to position %" PRIu64 "; the slowest was at %" PRIu64, s->name, old->count,
-                seek->position, old->lowest);
-    else
-        es_hint("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
+    if (es_is_watched())
+        report_positions(s, seek, old);
     if (find_effect(s, old, seek->position, &effect, &why) != 0) {
         if (lies_ahead(seek))
             es_warn(ES_WARN_CLOCK,
@@ -113,8 +119,8 @@ static void report(const esdb_subscription *s, const struct es_seek *seek, const
         es_warn(ES_WARN_CLOCK, SKIPS_ALL "; to go back%s, run: esdb-sub seek -S %s %s pos:%" PRIu64, s->name,
                 effect.skipped, plural(effect.skipped), old->count > 1 ? " to where the slowest partition was" : "",
                 ES_SHELL_WORD(esdb_path(s->db)), ES_SHELL_OPERAND(s->name), old->lowest);
-    } else {
-        es_seek_describe(&effect, s->name, es_hint);
+    } else if (es_is_watched()) {
+        es_seek_describe(&effect, s->name, es_notice);
     }
 }
 
