@@ -155,7 +155,7 @@ esdb-append: 5000 events written, up to line 5000; continue with line 5001"
 }
 
 @test "any other negative expected version is a usage error" {
-    for bad in -3 -4 -99 1x '' 9223372036854775808 none; do
+    for bad in -3 -4 -99 1x '' 9223372036854775808 nothing; do
         run_split esdb-append -e "$bad" s < <(one A)
         assert_message 2 "esdb-append: -e: invalid value '$bad'; use any (-2), no-stream (-1), exists, a version
 esdb-append: try 'esdb-append --help'"
