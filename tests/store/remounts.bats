@@ -25,8 +25,12 @@ store_on() {
     open_to_others
 }
 
+# A test that runs beside this one may have copied the mount into a namespace, which would keep the file system alive.
+# Removing the mount point detaches such copies.
 remount() {
     umount volume
+    rmdir volume
+    mkdir volume
     mount "$LOOP" volume
 }
 
