@@ -29,8 +29,10 @@ setup() {
 }
 
 @test "an argument that a recipe does not know is refused" {
-    local recipe
-    export PGHOST=$PWD
+    local recipe client
+    mkdir clients
+    for client in journalctl psql kcat duckdb; do ln -s /bin/false clients/$client; done
+    PATH=$PWD/clients:$PATH
     for recipe in create-tables from-{postgres,kafka,nats,parquet} to-parquet retry-parked; do
         run -2 "$recipe" --once other
         assert_output --regexp "^usage: .*$recipe"
