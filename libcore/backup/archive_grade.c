@@ -92,7 +92,7 @@ int es_archive_grade(const struct es_archive_grader *g, esdb_archive *a, const s
     es_drop_cache(fd);
     int rc = es_archive_unpack(&reading, &m, err);
     struct es_graded_archive x = {ES_GRADE_FOREIGN, *e, m.last_position};
-    enum es_archive_owner owner;
+    enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
     if (rc == 0)
         rc = es_archive_decide_owner(a->db, &m, &owner, err);
     if (rc == 0 && owner == ES_ARCHIVE_OWN)

@@ -43,7 +43,7 @@ static int complete(esdb *from, struct esdb_text stream, struct es_erased_event 
 
 /* Sets *out if `to` has what a salvage puts in the place of that event. Its time is lost, but copies of it may not be. */
 static int stands_in(const struct taking *t, struct esdb_text stream, uint64_t version, bool *out) {
-    struct es_event_trace erased, emptied;
+    struct es_event_trace erased = {0}, emptied;
     struct es_stream_tombstones tombstones;
     struct esdb_error why = {0};
     int rc = es_stream_trace(t->to, stream, version, &emptied, &why);

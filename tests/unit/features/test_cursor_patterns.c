@@ -102,7 +102,7 @@ static void grow(uint32_t events) {
 static void scavenge(const char *pattern, uint64_t keep, bool compresses) {
     const struct esdb_text streams = test_text(pattern);
     struct esdb_retention r;
-    struct esdb_compaction done;
+    struct esdb_compaction done = {0};
     esdb_plan *plan;
     esdb_retention_init(&r);
     r.streams = &streams;
