@@ -100,7 +100,7 @@ follow_advice() {
 }
 
 @test "version 1.2 restores such a backup" {
-    needs_release 1.2.0 esdb-backup esdb-read
+    needs_release 1.2.0 esdb-backup esdb-read esdb-tar
     backs_up_silently
     PATH=$OLD:$PATH restores_alone e{0..9}
 }

@@ -132,7 +132,7 @@ copy_and_fold() {
 }
 
 @test "version 1.2 continues a link that was created again, and its projection" {
-    needs_release 1.2.0 esdb-link esdb-fold
+    needs_release 1.2.0 esdb-link esdb-fold esdb-jq
     copy_and_fold
     esdb-link delete --with-stream l
     affects 'projection total' esdb-link create l s --jq "$TENFOLD"
