@@ -37,7 +37,13 @@ setup() {
         run -2 "$recipe" --once other
         assert_output --regexp "^usage: .*$recipe"
     done
-    run -0 from-journal --help
-    assert_output --partial 'usage: from-journal'
     assert_equal "$(esdb-read --all --count)" 0
+}
+
+@test "--help shows how to run a recipe, without its address" {
+    local recipe
+    for recipe in "$REPO"/recipes/*; do
+        run "$recipe" --help
+        assert_output --regexp "^usage: .*${recipe##*/}"
+    done
 }
