@@ -37,7 +37,7 @@ use_every_alias() {
 }
 
 @test "a client sends the usual names, which a server of 1.2 knows" {
-    needs_release 1.2.0 esdb-{httpd,read,tail,fold,append,stream,sub,link,schema,snapshot}
+    needs_release 1.2.0 esdb-httpd esdb-read esdb-tail esdb-fold esdb-append esdb-stream esdb-sub esdb-link esdb-schema esdb-snapshot
     PATH=$OLD:$PATH start_server
     ESDB_STORE=$URL use_every_alias
 }
