@@ -87,7 +87,7 @@ BUILD := build$(VARIANT)
 COMPILED := $(BUILD:%-dyn=%)
 
 ifeq ($(origin CC),default)
-CC := gcc
+CC := $(if $(COVERAGE),clang,gcc)
 endif
 AR ?= ar
 ifneq ($(CROSS),)
@@ -110,8 +110,8 @@ endif
 ifneq ($(filter arm armv% i%86 mips mipsel powerpc powerpc64 s390x sparc64,$(firstword $(subst -, ,$(MACHINE)))),)
 $(error esdb is 64-bit only, and little-endian: it cannot be built for $(MACHINE). For ARM, use a 64-bit system and CROSS=aarch64-linux-gnu)
 endif
-# Sanitized builds take half the time with -O1 and line tables only, which is all that their reports need.
-OPT := $(if $(COVERAGE),-O0 -g,$(if $(SANITIZE),-O1 -g1,-O2 -g))
+# Instrumented builds take half the time with -O1 and line tables only, which is all that their reports need.
+OPT := $(if $(SANITIZE)$(COVERAGE),-O1 -g1,-O2 -g)
 # Every new compiler has new warnings, which must not stop a user's build. CI sets WERROR=1.
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla $(if $(filter 1,$(WERROR)),-Werror)
 CPPFLAGS_ALL := -D_GNU_SOURCE -I. -include format/banned.h $(CPPFLAGS)
@@ -130,7 +130,9 @@ ifneq ($(SANITIZE),)
   # Even with -O0, drop unused static functions. Otherwise each object has all of xxHash, and a tool starts half as fast.
   CFLAGS_ALL += $(if $(findstring gcc,$(CC)),-ftoplevel-reorder)
 else ifneq ($(COVERAGE),)
-  CFLAGS_ALL += --coverage
+  # A program saves its counters only where LLVM_PROFILE_FILE says.
+  COUNTERS := -fprofile-instr-generate=/dev/null -fcoverage-mapping
+  CFLAGS_ALL += $(COUNTERS)
 else
   CPPFLAGS_ALL += $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
   CFLAGS_ALL += -fstack-protector-strong -fno-semantic-interposition -ffunction-sections -fdata-sections
@@ -342,7 +344,7 @@ $(addprefix $(BUILD)/bin/,$(STATIC_TOOLS)): $(BUILD)/bin/%: $(COMPILED)/obj/cmd/
 $(shell find $(BUILD)/bin -type l 2>/dev/null): force
 
 # Locked in with a limit on memory, which no sanitizer and no coverage counter survives: built plainly in every variant.
-LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% --coverage,$(CFLAGS_ALL))
+LIBEXEC_FLAGS = $(filter-out -fsanitize% -fno-sanitize% $(COUNTERS),$(CFLAGS_ALL))
 $(call obj,$(LIBEXEC_SRC) $(LIBEXEC_SHARED_SRC) $(JQ_HELPER_SRC)): CFLAGS_ALL := $(LIBEXEC_FLAGS)
 # esdb-jq has the native evaluator. Where the library is instrumented, that and the layers below it are compiled once more.
 EVALUATOR_SRC := $(filter format/% $(addprefix libcore/,os/% base/% filter/syntax/% filter/native/%),$(FORMAT_SRC) $(LIBCORE_SRC))
@@ -394,6 +396,7 @@ $(SIM): $(call obj,$(SIM_SRC)) $(REPLICATE_LIB) $(STATIC_LIB)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.o,$^) $(REPLICATE_LIB) $(RAFT_LIB) $(STATIC_LIB) $(call static_libs,$(LIBS_lib) m)
 
+$(SHIMS) $(call obj,$(SHIM_SRC)): private CFLAGS_ALL += $(if $(COVERAGE),-fno-profile-instr-generate -fno-coverage-mapping)
 $(SHIMS): $(BUILD)/%.so: $$(call test_obj,$$*)
 	@mkdir -p $(@D)
 	$(call say,LD,$@)
@@ -527,7 +530,7 @@ fuzz-build: deps-build deps-fuzz
 	+@$(SUBMAKE) CC=clang SANITIZE=fuzzer-no-link,address,undefined BUILD=build-fuzz fuzzers
 
 coverage: deps-build deps-test deps-coverage
-	+@$(SUBMAKE) COVERAGE=1 all unit helpers
+	+@$(SUBMAKE) CC=clang COVERAGE=1 all unit helpers
 	@BUILD=build-cov COVERAGE=1 scripts/coverage
 
 # Rewrites the C files in the project's format.

@@ -136,7 +136,6 @@ sample_points() {
 # needs_dynamic: sets $dynamic to a dynamically linked build, for shims. Builds it if needed, one row at a time.
 needs_dynamic() {
     dynamic=$repo/build-dyn
-    if [ -n "${COVERAGE_RUNS:-}" ]; then dynamic=$build; return; fi # which is linked so
     flock "$here/run" make -s -j2 -C "$repo" STATIC=0 all helpers >"$work/make" 2>&1 && return
     echo "  $row: the dynamic build fails: $(tail -n 1 "$work/make")" >&2
     bad=1

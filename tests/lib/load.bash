@@ -233,7 +233,7 @@ open_to_others() {
 as_nobody() {
     [ "$(id -u)" -eq 0 ] || { "$@"; return; }
     command -v setpriv >/dev/null || skip 'needs setpriv'
-    # In a coverage build, send the counters to a directory that this user can write.
-    [ -z "${COVERAGE_RUNS:-}" ] || set -- env GCOV_PREFIX="$COVERAGE_RUNS/nobody" "$@"
+    # In a coverage build, send the counters to files that this user can write.
+    [ -z "${COVERAGE_RUNS:-}" ] || set -- env LLVM_PROFILE_FILE="$COVERAGE_RUNS/nobody.%m" "$@"
     setpriv --reuid=65534 --regid=65534 --clear-groups -- "$@"
 }

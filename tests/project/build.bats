@@ -17,7 +17,7 @@ setup() {
     run nm -D --defined-only --format=posix "$BUILD_DIR/libesdb.so"
     assert_success
     assert_output --regexp '(^|[^a-z_])esdb_[a-z_]+'
-    run grep -v -E '^(esdb_[a-z0-9_]+@@ESDB_0|ESDB_0) |^_*(asan|ubsan|sanitizer|odr|gcov|init|fini|edata|bss_start|end)|^$' <<<"$output"
+    run grep -v -E '^(esdb_[a-z0-9_]+@@ESDB_0|ESDB_0) |^_*(asan|ubsan|sanitizer|odr|init|fini|edata|bss_start|end)|^$' <<<"$output"
     assert_output ''
 }
 
