@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -50,7 +51,8 @@ static int fail(int code) {
 
 /* The generator is SplitMix64, whose state takes a single atomic addition. */
 static int64_t random_below(int64_t limit) {
-    uint64_t x = switches->seed += 0x9e3779b97f4a7c15;
+    const uint64_t step = 0x9e3779b97f4a7c15;
+    uint64_t x = atomic_fetch_add(&switches->seed, step) + step;
     x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
     x = (x ^ x >> 27) * 0x94d049bb133111eb;
     return (int64_t)((x ^ x >> 31) % (uint64_t)limit);
