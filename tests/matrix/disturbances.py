@@ -451,6 +451,32 @@ class RestoreInsideFrame(Restore):
         return [json.loads(line)['position'] for line in copies]
 
 
+class RestoreWithArchives(Scavenge):
+    """The store and its outside archives are lost, after an erasure in those. One backup replaces both."""
+    name = 'restore with archives'
+    midway = Replacement.midway
+    restarts = is_slow = is_last = True
+
+    def strike(self, read: list[str], unread: list[str], consumers: list) -> None:
+        world = self.world
+        self.stores = world.store, 'complete'
+        world.run('mkdir', 'cold')
+        world.run('esdb-stream', 'set', f'--archive={world.work}/cold', '--', world.victim)
+        super().strike(read, unread, consumers)
+        world.run('esdb-backup', '-q', '--with-archive', 'complete')
+        self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
+        self.removed = [i for i in self.removed if i not in self.erased]
+        world.run('esdb-scavenge', '-q', *(f'--erase={i}' for i in sorted(self.erased)))
+        world.run('esdb-backup', '-q', 'complete')
+
+        self.old = f'{world.work}/old-{world.round}'
+        os.rename(world.store, self.old)
+        world.run('rm', '-r', 'cold')
+        world.run('esdb-backup', 'restore', '-q', 'complete', world.store)
+        if not set(self.removed) <= set(world.read('--with-archive', '--', world.victim)):
+            raise Broken('the backup lacks archived events')
+
+
 class ClockBehind(Restore):
     """While the clock is behind the newest event, all events have one time, so times cannot tell histories apart."""
     name = 'clock behind'
@@ -667,4 +693,4 @@ ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchiv
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
-       RevokedToken, NameTaken, ExpireArchives, RelocateArchives]
+       RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives]
