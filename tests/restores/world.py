@@ -119,13 +119,9 @@ class World:
 
     def save(self) -> Saved:
         """Without --with-archive, a backup lacks the places outside the store, so they are copied as an administrator would."""
-        if self.store.places:
-            self.shell(f'rm -rf far.{self.step}; cp -a far far.{self.step}')
+        self.shell(f'rm -rf far.{self.step}; cp -a far far.{self.step}')
         return Saved(self.store.copy(), self.step, self.directory)
 
     def replace_store(self, directory: str, source: Saved) -> None:
-        line = f'rm -rf s; mv {directory} s'
-        if self.store.places or source.history.places:
-            line += '; rm -rf far; ' + (f'cp -a far.{source.step} far' if source.history.places else 'mkdir far')
-        self.shell(line)
+        self.shell(f'rm -rf s far; mv {directory} s; cp -a far.{source.step} far')
         self.directory = self.step
