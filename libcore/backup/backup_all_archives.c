@@ -12,6 +12,7 @@
 #include "libcore/base/each.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
+#include "libcore/stream/origin.h"
 
 struct gathering {
     struct es_backup_source *from;
@@ -35,10 +36,20 @@ static bool is_needed(const struct gathering *g, const struct es_archive_entry *
 
 /* ---- one archive ---- */
 
+/* Readers get an archive for as long as a directory has it, even if the log says that it was deleted. Version 1.2 recorded that
+ * when only an old copy was deleted. */
+static bool has_outlived_deletion(const struct gathering *g, const struct es_archive_entry *e) {
+    const struct es_archive_rules *rules = &g->grader.rules;
+    const uint64_t stream = es_origin_name(rules->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+    return es_coverage_overlaps(&rules->deleted, stream, e->from, e->to) && es_archive_is_in_use(rules, e) &&
+           !es_coverage_overlaps(&g->have, stream, e->from, e->to);
+}
+
 /* Like any backup, this one takes even those of the store's own archives that only a restore to an earlier time needs. */
 static bool takes_unneeded(const struct gathering *g, const esdb_archive *a, const struct es_archive_entry *e) {
-    return a->own && g->accepted == ES_GRADE_CURRENT &&
-           !es_archive_is_closed(g->grader.rules.tombstones, ES_ARCHIVE_STREAM(e));
+    if (g->accepted != ES_GRADE_CURRENT || es_archive_is_closed(g->grader.rules.tombstones, ES_ARCHIVE_STREAM(e)))
+        return false;
+    return a->own || (a != &g->earlier && has_outlived_deletion(g, e));
 }
 
 /* Only an archive that spans a fork can still seem to be needed after it was taken. */
