@@ -163,6 +163,9 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
             f.advice = cmd_doctor_text(
                 "%s If you have moved the archives to a directory NEW, run esdb-archive relocate -S %s %s NEW.",
                 f.advice, d->store, cmd_doctor_word(p->where));
+        if (is_inherited && p->where[0] == '/')
+            f.advice = cmd_doctor_text("%s If the backup was made with --with-archive, NEW is %s/archive.", f.advice,
+                                       d->store);
         if (!is_own) {
             f.loss = "if this place is lost for good, give up all events that were archived there:";
             f.last_resort =

@@ -42,7 +42,9 @@ static void tell_places(struct report *r, bool needs_no_other_place, const struc
 static void tell_findings(struct report *r, const struct es_archive_audit *audit, bool expects_all) {
     for (size_t i = 0; i < audit->finding_count; i++) {
         const struct es_audit_finding *f = &audit->findings[i];
-        if (f->code == ESDB_ECORRUPT || (f->kind == ES_AUDIT_MISSING && expects_all)) {
+        if (f->code == ESDB_ECORRUPT && f->kind == ES_AUDIT_UNREADABLE && !f->is_needed && f->place > 0) {
+            tell(r, true, "%s; the store does not need this copy, so move it away", f->text);
+        } else if (f->code == ESDB_ECORRUPT || (f->kind == ES_AUDIT_MISSING && expects_all)) {
             tell(r, true, "%s", f->text);
         } else if (f->kind == ES_AUDIT_ON_OTHER_NODE) {
             tell(r, false, "%s", f->text);

@@ -298,10 +298,14 @@ fork_inside_archive() {
 @test "the doctor's advice brings back an archive that is damaged outside the store" {
     backs_up_silently
     truncate -s 100 cold/a/0-5.archive
+    run -5 esdb-verify -q
+    refute_output --partial 'move it away'
     run ! esdb-doctor --deep --backup bk
     eval "$(grep -o 'esdb-verify --repair.*' <<<"$output")" || true # the damaged file is still there
     run ! esdb-doctor --deep --backup bk
     assert_output --partial 'Move the file out'
+    run -5 esdb-verify -q
+    assert_output --regexp 'cold/a/0-5.archive: .*move it away'
     rm cold/a/0-5.archive
     esdb-verify -q
 }
@@ -407,4 +411,23 @@ fork_inside_archive() {
     assert_output 26
     follow_advice 'is lost'
     esdb-verify -q ./earlier
+}
+
+@test "an archive that readers still get is backed up, although the log says that it was deleted" {
+    cp -p cold/a/0-5.archive .
+    esdb-archive delete -q a/0-5.archive
+    install -D -m 444 0-5.archive cold/a/0-5.archive
+    assert_events store e{0..9}
+    backs_up_silently
+    restores_alone e{0..9}
+    backs_up_silently
+    assert_copies
+}
+
+@test "the doctor's advice frees a restored store from a directory that is lost" {
+    backs_up_silently
+    restores_alone e{0..9}
+    run -9 esdb-doctor -S new
+    eval "$(sed -n -E 's/.*run (esdb-archive relocate .*) NEW\. .* NEW is (.*)\.$/\1 \2/p' <<<"$output")"
+    esdb-doctor -S new
 }
