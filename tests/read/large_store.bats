@@ -63,7 +63,7 @@ same_everywhere() {
     start_server -S "$LARGE"
     esdb-sub -S "$LARGE" create limited thin --from start
     esdb-sub -S "$LARGE" create served thin --from start
-    same_everywhere esdb-sub lag served
+    same_everywhere bash -o pipefail -c 'esdb-sub lag served | jq "del(.lag_seconds)"'
     limited esdb-tail -S "$LARGE" --name limited --once --jq .data.n >actual
     seq 130 | cmp - actual
     esdb-tail -S "$URL" --name served --once --jq .data.n >actual
