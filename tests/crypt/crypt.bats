@@ -310,6 +310,7 @@ ended_with() {
 }
 
 @test "a kill or a full disk at any call that changes a file loses no key" {
+    [ -z "${COVERAGE:-}" ] || skip 'the faults would also hit the file of counters'
     "$BATS_TEST_DIRNAME/interrupted.py" --writes
     run -1 bash -c 'esdb-crypt decrypt <<<1 >/dev/full'
 }

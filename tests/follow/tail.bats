@@ -327,7 +327,7 @@ esdb-tail: try 'esdb-tail --help'"
     cat /proc/sys/kernel/random/uuid >boot # head is of another boot there, as on a network file system
     # shellcheck disable=SC2016 # for the inner shell
     unshare -m sh -c 'mount --bind boot /proc/sys/kernel/random/boot_id && exec "$@"' sh \
-        setpriv --reuid=65534 --regid=65534 --clear-groups esdb-tail --all --from start >out 2>errors 3>&- &
+        env -u LLVM_PROFILE_FILE setpriv --reuid=65534 --regid=65534 --clear-groups esdb-tail --all --from start >out 2>errors 3>&- &
     local follower=$!
     seen() { [ "$(lines_of out)" -eq "$1" ] || [ ! -d "/proc/$follower" ]; }
     wait_for 30 seen 2

@@ -77,7 +77,7 @@ teardown() {
     echo old >metrics/store.prom
     ln metrics/store.prom earlier
     run -2 esdb-stat nowhere --prometheus=metrics/store.prom
-    run -1 bash -c 'ulimit -f 1; esdb-stat --prometheus=metrics/store.prom'
+    run -1 env -u LLVM_PROFILE_FILE bash -c 'ulimit -f 1; esdb-stat --prometheus=metrics/store.prom'
     assert_output 'esdb-stat: metrics/store.prom: File too large'
     assert_equal "$(cat metrics/*)" old
     run_split esdb-stat --prometheus=metrics/store.prom --watch=100ms -n 2

@@ -253,7 +253,7 @@ recovers_on() {
 @test "a user who may only read is not shown the last append unless it can be synced" {
     store_on ext4
     remount
-    run -0 strace -f -o trace -e inject=fdatasync:error=EIO -u nobody -E ASAN_OPTIONS=detect_leaks=0 esdb-read --all --count
+    run -0 strace -f -o trace -e inject=fdatasync:error=EIO -u nobody -E ASAN_OPTIONS=detect_leaks=0 -E LLVM_PROFILE_FILE esdb-read --all --count
     assert_output 0
     assert_equal "$(as_nobody esdb-read --all --count)" 1
 }
