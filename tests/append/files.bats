@@ -83,6 +83,17 @@ imports() {
     imports 1 2 3
 }
 
+@test "a known copy takes the place of an original that has gone before its last line was read" {
+    printf 'a\nb' >app.log
+    imports a
+    gzip -k app.log
+    imports a
+    rm app.log
+    echo c >app.log
+    imports a b c
+    imports a b c
+}
+
 @test "nothing is imported between a copy and the truncation of its original" {
     seq 2000 >app.log
     import

@@ -10,6 +10,14 @@ load ../lib/load
     assert_file_exist store/store.yaml
 }
 
+@test "a store that cannot be written leaves no directory behind" {
+    mkdir parent
+    run bash -c "trap '' XFSZ; ulimit -f 0; esdb-init parent/new"
+    assert_failure
+    assert_output --partial 'too large'
+    assert_silent ls -A parent
+}
+
 @test "esdb-init --json says what was created" {
     run_split esdb-init --json --store-id 01234567-89AB-cdef-0123-456789abcdef store
     assert_success

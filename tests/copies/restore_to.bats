@@ -208,6 +208,32 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     [[ $stderr == *'warning: the import app continues from an earlier point'* ]]
 }
 
+@test "a restore warns if an import may bring a permanently deleted stream back" {
+    import() { esdb-append -q --resume app --files app.log; }
+    echo '{"stream_id":"old","event_type":"T"}' >app.log
+    import
+    esdb-backup -q --copy b
+    echo '{"stream_id":"new","event_type":"T"}' >>app.log
+    import
+    esdb-stream delete --hard --confirm=old old
+    assert_silent esdb-backup restore -q --erasures s b unaffected
+    esdb-stream delete --hard --confirm=new new
+    restore 0 --erasures s b
+    [[ $stderr == *'warning: the import app continues from an earlier point'* ]]
+    assert_silent esdb-read --all
+}
+
+@test "--erasures spares a stream whose name another restored store has used and deleted" {
+    mark
+    esdb-backup restore -q s ours
+    esdb-backup restore -q s other
+    ESDB_STORE=ours add a 1
+    ESDB_STORE=other add a 2
+    esdb-stream delete -S other --hard --confirm=a a
+    restore 0 --erasures other ours
+    assert_shows a 1
+}
+
 @test "a restore begins again if a merge takes a segment from its source" {
     strace -qq -o /dev/null true || skip 'strace cannot run'
     for n in 1 2 3 4 5 6 7 8; do

@@ -30,6 +30,20 @@ passes() {
     passes divided --partition 1/1
 }
 
+@test "a group that has rejected very many events at once saves all its checkpoints, and misses no later event" {
+    seq 12000 | awk '{ printf "{\"stream_id\":\"s%d\",\"event_type\":\"T\"}\n", $1 % 200 }' | esdb-append -q --batch 12000
+    follow many 's*' --group >out
+    local pid=$!
+    wait_for 30 is_held many
+    wait_for 60 trims 's*'
+    assert_equal "$(esdb-read 's*' --count)" 200
+    esdb-append -q -t Rare --no-data s1
+    wait_for 30 test -s out
+    kill "$pid"
+    wait "$pid"
+    assert_equal "$(jq -r .event_type out)" Rare
+}
+
 @test "retention removes what a polling HTTP client will never get" {
     events 5 a | esdb-append -q
     start_server

@@ -134,6 +134,24 @@ largest_packed() {
     esdb-verify
 }
 
+@test "a writer with an old head page finds the end of the log behind compacted and compressed segments" {
+    esdb-append -q -t First --no-data a-1
+    cp store/head old-head
+    events 50 gone | esdb-append -q --batch 10
+    esdb-stream delete --hard --confirm=gone gone
+    filled
+    esdb-scavenge -q
+    esdb-scavenge -q --compress
+    esdb-read --all >want
+    cp store/log/*0001.log first
+    cat old-head >store/head
+    esdb-append -q -t Last --no-data -e 1500 a-1
+    esdb-read --all | head -n -1 | cmp - want
+    assert_equal "$(esdb-read --all -r -n 1 -R --jq .event_type)" Last
+    cmp store/log/*0001.log first
+    esdb-verify -q store
+}
+
 @test "ids in compressed segments are found: idempotent appends, reads by id, by time and by version" {
     compressed
     local line id

@@ -44,6 +44,20 @@ copy() {
     assert_empty_stdout find cold -type f
 }
 
+@test "an unfinished search that is repeated also awaits what was archived since" {
+    add a 0 3
+    scavenge a --archive=cold
+    run -9 esdb-scavenge -q --erase-selected a -t A
+    add a 4 6
+    run -9 esdb-scavenge -q --keep 1 --no-require-snapshot --archive=colder a
+    run -9 esdb-scavenge -q --erase-selected a -t A --archive=cold
+    run -9 esdb-scavenge -q
+    assert_output --partial "has not searched the archives in $PWD/colder"
+    run esdb-scavenge -q --erase-selected a -t A --archive=colder
+    assert_silent esdb-scavenge -q
+    assert_silent find cold colder -type f
+}
+
 @test "an erasure is unfinished until a lost archive is back and was searched" {
     add a 0 3
     scavenge a --archive

@@ -276,6 +276,94 @@ static void segments_that_are_merged_during_a_backup_are_not_called_missing(void
     test_store_close(&s);
 }
 
+static int write_to_file(void *context, const void *bytes, size_t len) {
+    return fwrite(bytes, 1, len, context) == len ? 0 : -EIO;
+}
+
+static void a_tar_stream_unpacks_to_a_backup_of_all_events(void **state) {
+    (void)state;
+    struct test_store s;
+    struct test_model m = {0};
+    struct esdb_error err = {0};
+    struct esdb_backup_result r;
+    char folder[TEST_PATH], command[TEST_PATH + 16], backup[TEST_PATH + 16], target[TEST_PATH + 16];
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    for (int i = 0; i < 5; i++)
+        test_model_append(&m, &s, i % 2 ? "a" : "b", test_data(30000));
+    test_make_dir(folder);
+    snprintf(command, sizeof command, "tar -xf - -C '%s'", folder);
+    snprintf(backup, sizeof backup, "%s/copy", folder);
+    FILE *tar = popen(command, "w");
+    assert_non_null(tar);
+    const struct esdb_backup_options o = {.context = tar};
+    assert_done(esdb_backup_tar(s.db, "copy", write_to_file, &o, &r, &err), &err);
+    assert_int_equal(pclose(tar), 0);
+    assert_int_equal(r.end_position, m.count);
+    snprintf(target, sizeof target, "%s/restored", folder);
+    const struct esdb_restore_options whole = {.to_position = UINT64_MAX, .until_us = UINT64_MAX};
+    assert_done(esdb_restore(backup, target, &whole, &r, &err), &err);
+    test_model_check(&m, target, m.count);
+    test_model_release(&m);
+    test_remove_dir(folder);
+    test_store_close(&s);
+}
+
+static int count_damage(void *context, const struct esdb_finding *f) {
+    *(int *)context += f->kind == ESDB_FINDING_DAMAGE;
+    return 0;
+}
+
+static void damage_text(const struct test_store *s, const char *text) {
+    char path[TEST_PATH];
+    size_t len;
+    test_segment_file(path, s, 1, "log");
+    unsigned char *log = test_file_read(path, &len);
+    assert_non_null(log);
+    const unsigned char *found = memmem(log, len, text, strlen(text));
+    assert_non_null(found);
+    test_file_patch(path, (uint64_t)(found - log), "?", 1);
+    free(log);
+}
+
+static void a_salvage_keeps_the_intact_events_and_reports_the_lost_one(void **state) {
+    (void)state;
+    struct test_store s;
+    struct test_model m = {0};
+    struct esdb_error err = {0};
+    char folder[TEST_PATH], target[TEST_PATH + 16];
+    int damaged = 0;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_model_append(&m, &s, "a", "\"first\"");
+    test_model_append(&m, &s, "a", "\"second\"");
+    test_model_append(&m, &s, "a", "\"third\"");
+    damage_text(&s, "second");
+    test_make_dir(folder);
+    snprintf(target, sizeof target, "%s/salvaged", folder);
+    const struct esdb_verify_options losses = {.finding = count_damage, .context = &damaged};
+    assert_done(esdb_salvage(s.path, target, NULL, &losses, &(struct esdb_backup_result){0}, &err), &err);
+    assert_int_equal(damaged, 1);
+    test_verify_clean(target);
+
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c;
+    esdb *db = test_open(target, ESDB_READ);
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL;
+    assert_done(esdb_cursor_open(db, &q, &c, &err), &err);
+    for (uint64_t position = 0; position <= 2; position += 2) {
+        assert_done(esdb_cursor_next(c, &e, &err), &err);
+        assert_int_equal(e.position, position);
+        assert_true(test_model_is(&m, &e));
+    }
+    assert_code(esdb_cursor_next(c, &e, &err), ESDB_END, &err);
+    esdb_cursor_close(c);
+    esdb_close(db);
+    test_model_release(&m);
+    test_remove_dir(folder);
+    test_store_close(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_manifest_is_read_back),
@@ -285,6 +373,8 @@ int main(void) {
         cmocka_unit_test(nothing_foreign_is_removed),
         cmocka_unit_test(a_segment_is_copied_as_it_was_opened),
         cmocka_unit_test(segments_that_are_merged_during_a_backup_are_not_called_missing),
+        cmocka_unit_test(a_tar_stream_unpacks_to_a_backup_of_all_events),
+        cmocka_unit_test(a_salvage_keeps_the_intact_events_and_reports_the_lost_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -268,6 +268,39 @@ static void searching_is_only_for_reading_without_a_location(void **state) {
     test_store_close(&x.s);
 }
 
+static void fail_for_archive(void *context, const char *key, const struct esdb_error *why) {
+    (void)context;
+    fail_msg("%s: %s", key, why->text);
+}
+
+static void erasing_in_one_location_removes_only_the_named_events(void **state) {
+    const struct esdb_text ids[] = {test_text("unknown"), test_text("e0")};
+    struct scene x;
+    struct esdb_archive_info info;
+    uint64_t counts[2];
+    (void)state;
+    begin(&x);
+    archive_before(&x, x.away, 3);
+    esdb_archive *a = open_location(&x, x.away, ESDB_APPEND);
+    assert_done(esdb_archive_erase(a, test_text("e1"), test_text("asked"), counts, fail_for_archive, NULL, &x.err),
+                &x.err);
+    assert_int_equal(counts[0], 1);
+    assert_done(esdb_archive_verify(a, "a/0-2.archive", &info, &x.err), &x.err);
+    assert_int_equal(info.count, 2);
+
+    assert_done(esdb_archive_erase_all(a, ids, 2, test_text("other"), none, counts, fail_for_archive, NULL, &x.err),
+                &x.err);
+    assert_int_equal(counts[1], 0);
+    assert_done(esdb_archive_erase_all(a, ids, 2, none, none, counts, fail_for_archive, NULL, &x.err), &x.err);
+    assert_int_equal(counts[0], 0);
+    assert_int_equal(counts[1], 1);
+    assert_done(esdb_archive_verify(a, "a/2-2.archive", &info, &x.err), &x.err);
+    assert_int_equal(info.count, 1);
+    esdb_archive_close(a);
+    assert_false(has_archive(&x, x.away, "a/0-2.archive"));
+    test_store_close(&x.s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(erasing_reaches_the_own_archives),
@@ -278,6 +311,7 @@ int main(void) {
         cmocka_unit_test(healing_renews_the_index_of_a_segment_that_another_writer_closed),
         cmocka_unit_test(only_states_that_cannot_go_on_from_the_log_need_archives),
         cmocka_unit_test(searching_is_only_for_reading_without_a_location),
+        cmocka_unit_test(erasing_in_one_location_removes_only_the_named_events),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

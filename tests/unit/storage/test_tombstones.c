@@ -2,8 +2,10 @@
 #include "tests/unit/store_fixture.h"
 
 #include "format/tombstone_record.h"
+#include "libcore/index/tombstone_table.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/stream/delete.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -570,6 +572,58 @@ static void damage_elsewhere_brings_nothing_back(void **state) {
     test_store_close(&s);
 }
 
+static void retention_that_meets_a_deletion_truncates_the_other_streams(void **state) {
+    (void)state;
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct es_stream_tombstones l;
+    struct es_truncation cuts[] = {{.stream = test_text("a"), .before = 1},
+                                   {.stream = test_text("b"), .before = 1},
+                                   {.stream = test_text("c"), .before = 2}};
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    for (int i = 0; i < 9; i++)
+        test_append(&s, cuts[i % 3].stream.at, "1");
+    struct esdb_new_event e = test_event("$meta:b", "$stream-deleted", "{\"deleted_before\":3,\"truncated_before\":0}");
+    e.system = true;
+    esdb_batch_clear(s.batch);
+    assert_done(esdb_batch_add(s.batch, &e, &err), &err);
+    assert_done(esdb_append(s.db, s.batch, ESDB_NO_WAIT, &(struct esdb_receipt){0}, &err), &err); /* not visible yet */
+    assert_done(es_streams_truncate(s.db, cuts, 3, &err), &err);
+    for (int i = 0; i < 3; i++) {
+        const bool is_deleted = i == 1;
+        assert_done(es_tombstones_of(s.db, cuts[i].stream, UINT64_MAX, &l, &err), &err);
+        assert_int_equal(cuts[i].passed, is_deleted);
+        assert_int_equal(l.deleted_before, is_deleted ? 3 : 0);
+        assert_int_equal(l.truncated_before, is_deleted ? 0 : cuts[i].before);
+    }
+    test_store_close(&s);
+}
+
+static void set_erased(struct es_tombstones *l, const char *stream, const char *ranges) {
+    const struct es_stream_tombstones tombstones = {.erased = test_text(ranges)};
+    assert_int_equal(es_tombstones_set(l, test_text(stream), &tombstones), 0);
+}
+
+static void replaced_ranges_are_dropped_and_the_others_stay_erased(void **state) {
+    (void)state;
+    enum { ROUNDS = 1000 };
+    struct es_tombstones *l = calloc(1, sizeof *l);
+    assert_non_null(l);
+    set_erased(l, "busy", "[0,0]");
+    set_erased(l, "a", "[1,1],[3,3]");
+    set_erased(l, "b", "[2,2]");
+    for (int i = 0; i < ROUNDS; i++) {
+        set_erased(l, "busy", "[0,0],[4,4]");
+        for (uint64_t version = 0; version < 6; version++) {
+            assert_int_equal(es_tombstones_hides(l, test_text("a"), version), version == 1 || version == 3);
+            assert_int_equal(es_tombstones_hides(l, test_text("b"), version), version == 2);
+            assert_int_equal(es_tombstones_hides(l, test_text("busy"), version), version == 0 || version == 4);
+        }
+    }
+    assert_true(l->erased.len / sizeof(struct es_version_range) < ROUNDS / 2);
+    es_tombstones_close(l);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_read),
@@ -581,6 +635,8 @@ int main(void) {
         cmocka_unit_test(changes_that_meet_both_hold),
         cmocka_unit_test(damage_elsewhere_brings_nothing_back),
         cmocka_unit_test(other_events_of_a_meta_stream_are_passed_over),
+        cmocka_unit_test(retention_that_meets_a_deletion_truncates_the_other_streams),
+        cmocka_unit_test(replaced_ranges_are_dropped_and_the_others_stay_erased),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
