@@ -119,12 +119,18 @@ static int take_erasure(struct taking *t, struct esdb_text stream, const struct 
     return rc == 0 && there ? erase(t, stream, x.version, x.epoch_us) : rc;
 }
 
-/* Sets *out if the frame at the position was merged into a larger hole, which does not show its history. */
-static int is_forgotten(esdb *db, uint64_t position, bool *out, struct esdb_error *err) {
-    struct es_frame_at at;
-    int rc = es_frame_at(db, position, &at, err);
-    *out = rc == 0 && at.last_index != at.frame.index;
-    return rc;
+/* Sets *out if both stores may have got the event at the position from one append, although their frames differ in incarnation.
+ * A restore that ends within a frame gives it a new incarnation, but keeps its clock. A hole shows only its first frame. */
+static int may_be_same_append(const struct taking *t, uint64_t position, bool *out) {
+    struct es_frame_at here, there;
+    int rc = es_frame_at(t->to, position, &here, t->err);
+    if (rc == 0)
+        rc = es_frame_at(t->from, position, &there, t->err);
+    if (rc != 0)
+        return rc;
+    *out = here.frame.first_position == there.frame.first_position && here.frame.clock_us == there.frame.clock_us;
+    *out |= there.last_index != there.frame.index;
+    return 0;
 }
 
 /* Clears *out if a different stream has taken the name since the stores diverged. */
@@ -141,7 +147,7 @@ static int is_same_stream(struct taking *t, struct esdb_text stream, bool *out) 
     if (rc == 0 && first.position < end)
         rc = esdb_fork_of(t->from, first.position, &there, t->err);
     *out = first.position < end && here == there;
-    return rc == 0 && here && there && here != there ? is_forgotten(t->from, first.position, out, t->err) : rc;
+    return rc == 0 && here && there && here != there ? may_be_same_append(t, first.position, out) : rc;
 }
 
 static int count_stream(struct taking *t, struct esdb_text stream) {

@@ -223,6 +223,22 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     assert_silent esdb-read --all
 }
 
+@test "a permanently deleted stream does not come back with a second restore that ends within its first batch" {
+    mark
+    esdb-backup restore -q s first
+    export ESDB_STORE=$PWD/first
+    for name in a b; do seq 3 | esdb-append -q --lines -t T $name; done
+    esdb-backup -q --copy backup
+    for name in a b; do esdb-stream delete --hard --confirm=$name $name; done
+    for state in deleted compacted; do
+        for position in 2 5; do
+            esdb-backup restore -q --to pos:$position --erasures first backup $state-$position
+            assert_equal "$(esdb-read -S $state-$position --all -R --jq .stream_id)" marks
+        done
+        esdb-scavenge -q
+    done
+}
+
 @test "--erasures spares a stream whose name another restored store has used and deleted" {
     mark
     esdb-backup restore -q s ours
