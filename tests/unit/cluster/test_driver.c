@@ -48,12 +48,16 @@ static void make_frame(unsigned char *out) {
     fmt_frame_encode(&f, out);
 }
 
-/* How many frames the driver wants written when the leader has sent these. */
-static size_t receive(struct rep_frames frames, int expected) {
-    const struct rep_message m = {
+static struct rep_message from_leader(struct rep_frames frames) {
+    return (struct rep_message){
         .type = REP_APPEND,
         .term = TERM,
         .append = {.prev_index = 1, .prev_term = 1, .prev_checksum = CHECKSUM, .commit = 1, .frames = frames}};
+}
+
+/* How many frames the driver wants written when the leader has sent these. */
+static size_t receive(struct rep_frames frames, int expected) {
+    const struct rep_message m = from_leader(frames);
     struct rep_driver *d = follower();
     const struct rep_action *a;
     size_t count = 0;
@@ -110,11 +114,50 @@ static void only_slow_syncs_change_the_election_timer(void **state) {
     rep_driver_close(d);
 }
 
+/* The leader removes itself, and the follower stores that. */
+static void become_sole_voter(struct rep_driver *d) {
+    unsigned char frame[FMT_FRAME_HEADER_SIZE + REP_CONFIGURATION_MAX] = {0}, *payload = frame + FMT_FRAME_HEADER_SIZE;
+    const size_t len = rep_configuration_encode(&(struct rep_server){SELF, "self", REP_VOTER}, 1, payload);
+    struct fmt_frame f = fmt_frame_after(&(struct fmt_mark){.index = 1, .checksum = CHECKSUM}, TERM, 1, 1, 1);
+    f.kind = FMT_FRAME_CONFIGURATION;
+    f.frame_len = (uint32_t)(FMT_FRAME_HEADER_SIZE + len);
+    f.payload_checksum = fmt_checksum(payload, len);
+    fmt_frame_encode(&f, frame);
+    const struct rep_message m = from_leader((struct rep_frames){frame, f.frame_len, 1});
+    assert_int_equal(rep_receive(d, 1, LEADER, &m), 0);
+    uint64_t epoch = 0;
+    for (const struct rep_action *a; (a = rep_next(d));)
+        if (a->type == REP_ACT_APPEND)
+            epoch = a->epoch;
+    assert_int_equal(rep_persisted(d, 1, f.index, epoch), 0);
+    while (rep_next(d))
+        ;
+}
+
+static void a_follower_that_is_left_alone_saves_a_new_term_before_it_writes(void **state) {
+    (void)state;
+    struct rep_driver *d = follower();
+    uint64_t saved = TERM, written = 0;
+    become_sole_voter(d);
+    assert_int_equal(rep_tick(d, rep_deadline(d)), 0);
+    for (const struct rep_action *a; (a = rep_next(d));) {
+        assert_int_not_equal(a->type, REP_ACT_SEND);
+        if (a->type == REP_ACT_SAVE && written == 0)
+            saved = a->term;
+        if (a->type == REP_ACT_APPEND)
+            written = a->entries[0].term;
+    }
+    assert_true(saved > TERM);
+    assert_int_equal(written, saved);
+    rep_driver_close(d);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_frame_with_any_damaged_byte_is_never_written),
         cmocka_unit_test(frames_must_fill_their_message),
         cmocka_unit_test(only_slow_syncs_change_the_election_timer),
+        cmocka_unit_test(a_follower_that_is_left_alone_saves_a_new_term_before_it_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
