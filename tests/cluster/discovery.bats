@@ -88,6 +88,27 @@ incarnation() {
     wait_for 30 voters a 3
 }
 
+@test "a founder that is killed before it writes the first frame completes the same cluster when it restarts" {
+    command -v strace >/dev/null || skip 'needs strace'
+    cluster_configure a b
+    start_node b --expect a,b
+    run -137 strace -f -o calls -P "$(pwd -P)/a/log/0000000000000001.log" -e 'inject=/^pwrite:signal=KILL' \
+        timeout 30 esdb-raftd -c a.yaml --expect a,b
+    before=$(incarnation a)
+    assert_equal "$(esdb-stat --json a | jq .committed)" 0
+    kill_node b
+    start_node a --expect a,b
+    wait_for 30 has_roles a a=voter
+    # The founding is still not over, but this start must keep the frames that it finds.
+    kill_node a
+    assert_exists a/raft/founding
+    for n in a b; do start_node "$n" --expect a,b; done
+    wait_for 30 voters a 2
+    put b 1
+    assert_equal "$(numbers b)" 1
+    for n in a b; do assert_equal "$(incarnation "$n")" "$before"; done
+}
+
 @test "nodes that lost their disks found no second cluster while one with the store is down" {
     needs_built esdb-raftd
     share_secret a b c

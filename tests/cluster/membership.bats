@@ -408,3 +408,31 @@ term() {
     run grep -E 'rejected a connection|incarnation' ../b.log ../c.log a.log
     assert_failure 1
 }
+
+# cannot_finalize NODE REASON
+cannot_finalize() {
+    run esdb-cluster finalize -S "$1" --timeout 300ms
+    [[ $status == 6 && $output == *"$2"* ]]
+}
+
+@test "finalize records the keys of all nodes once, and only when all of them respond" {
+    cluster_configure a b
+    start_node a --bootstrap
+    wait_for 30 status_has a '^node a: leader'
+    # This is how version 0.1 records that the cluster is formed.
+    printf '{"stream_id":"$cluster","event_type":"ClusterFormed","event_id":"formed-%016x"}\n' \
+        "$(sed -n 's/^incarnation: *//p' a/store.yaml)" | esdb-append -S a -q --timeout 30s --preserve --system
+    wait_for 30 status_has a 'the upgrade is not finalized'
+    wait_for 30 cannot_finalize a 'b is not responding'
+    start_node b
+    wait_for 30 voters a 2
+    run -2 esdb-cluster invite c -S a
+    assert_output --partial 'run esdb-cluster finalize'
+    esdb-cluster finalize -S a --timeout 30s
+    wait_for 30 test -e b/raft/book
+    esdb-cluster finalize -S b --timeout 30s
+    esdb-read -S b --consistent --timeout 30s --system '$cluster' --type ClusterFinalized >recorded
+    assert_equal "$(jq -r '.data.nodes[] | "\(.name) \(.public_key) \(.address)"' recorded | sort)" \
+        "$(for n in a b; do echo "$n $(cat "$n.pub") 127.0.0.1:${node_port[$n]}"; done)"
+    esdb-cluster invite c -S a --timeout 30s >c.invitation
+}
