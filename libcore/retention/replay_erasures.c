@@ -119,6 +119,14 @@ static int take_erasure(struct taking *t, struct esdb_text stream, const struct 
     return rc == 0 && there ? erase(t, stream, x.version, x.epoch_us) : rc;
 }
 
+/* Sets *out unless the stores are known to have diverged before a hole of `from`. */
+static int may_share_hole(const struct taking *t, const struct fmt_frame *hole, bool *out) {
+    struct es_frame_at here = {0};
+    int rc = es_frame_by_index(t->to, hole->index, &here, t->err);
+    *out = !(hole->flags & FMT_FRAME_UNFORKED) || here.frame.incarnation == hole->incarnation;
+    return rc;
+}
+
 /* Sets *out if both stores may have got the event at the position from one append, although their frames differ in incarnation.
  * A restore that ends within a frame gives it a new incarnation, but keeps its clock. A hole shows only its first frame. */
 static int may_be_same_append(const struct taking *t, uint64_t position, bool *out) {
@@ -129,8 +137,7 @@ static int may_be_same_append(const struct taking *t, uint64_t position, bool *o
     if (rc != 0)
         return rc;
     *out = here.frame.first_position == there.frame.first_position && here.frame.clock_us == there.frame.clock_us;
-    *out |= there.last_index != there.frame.index;
-    return 0;
+    return *out || there.last_index == there.frame.index ? 0 : may_share_hole(t, &there.frame, out);
 }
 
 /* Clears *out if a different stream has taken the name since the stores diverged. */

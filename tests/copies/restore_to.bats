@@ -244,8 +244,12 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     esdb-backup restore -q s ours
     esdb-backup restore -q s other
     ESDB_STORE=ours add a 1
-    ESDB_STORE=other add a 2
+    for _ in 1 2; do esdb-append -S other -q -t T --no-data a; done
     esdb-stream delete -S other --hard --confirm=a a
+    restore 0 --erasures other ours
+    assert_shows a 1
+    rm -r r
+    esdb-scavenge -S other -q
     restore 0 --erasures other ours
     assert_shows a 1
 }
