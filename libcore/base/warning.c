@@ -61,10 +61,6 @@ const char *es_warning_name(enum es_warning w) {
     return table[w].name;
 }
 
-bool es_warning_doubts_result(enum es_warning w) {
-    return table[w].doubts_result;
-}
-
 static int add_name(struct esdb_text name, uint64_t *set, struct esdb_error *err) {
     for (enum es_warning w = ES_WARN_UNNAMED + 1; w < ES_WARNINGS; w++)
         if (fmt_text_is(name, table[w].name)) {

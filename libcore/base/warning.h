@@ -58,9 +58,6 @@ enum es_warning {
 
 const char *es_warning_name(enum es_warning w); /* NULL for ES_WARN_UNNAMED */
 
-/* Returns whether the warning means that the result may be wrong or incomplete. */
-bool es_warning_doubts_result(enum es_warning w);
-
 /* Adds the names of a list like "a,b" to a set. ESDB_EUSAGE: one is unknown; the others are added even so. */
 int es_warning_set_parse(struct esdb_text names, uint64_t *set, struct esdb_error *err);
 
