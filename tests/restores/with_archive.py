@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from backups import Restore
 from checks import FIELDS, check_verifies, compare, names, parse, secrets_in
-from model import COPIES, OWN, STREAMS, Event
+from model import COPIES, STREAMS, Event
 from places import archive_of
 from steps import Step
 from world import Result, Saved, World
@@ -53,15 +53,10 @@ def check_restore(world: World, restore: Restore) -> None:
     store, what = world.store, f'a restore {"to a time " * bool(restore.to)}from a backup with archives alone'
     result, end = restore.restore(world, store, [])
     world.require(result, what, 0, *[9] * bool(restore.to))
-    # An outside archive that spans an earlier restore is copied whole, also from the backup.
-    uncut = set()
-    if store.ancestors and 'archives may show some later ones' in result.err:
-        restored_end = json.loads(world.ask('esdb-stat', '-S', 'new', '--json').out)['end_position']
-        uncut = {e for e, place in store.archived.items() if place != OWN and end <= e.position < restored_end}
     result = world.ask('esdb-read', '-S', 'new', '*', '$link:*', '--with-archive', *FIELDS)
     # An earlier state has no record of later expiries, and may show what was removed later.
     world.require(result, f'after {what}, a read', 0, *[9] * bool(restore.to and store.expired))
-    optional = store.spare | uncut | {e for e in store.removed if restore.to and e.position < end}
+    optional = store.spare | {e for e in store.removed if restore.to and e.position < end}
     compare(world, what, parse(world, result).events, {e for e in store.readable() if e.position < end},
             (e for e in optional if not store.is_erased(e)))
     if result.status == 0:
