@@ -34,8 +34,8 @@ struct source {
     const char *key;
     int fd;
     struct es_archive_manifest m;
-    uint64_t before; /* the version after its last event that precedes the stop; 0: none does */
-    uint64_t later;  /* the version of its first event that does not; UINT64_MAX: all do */
+    uint64_t before;         /* the version after its last event that precedes the stop; 0: none does */
+    struct esdb_event later; /* the numbers of its first event that does not; version UINT64_MAX: all do */
     struct es_archive_draft draft;
 };
 
@@ -55,8 +55,8 @@ static int note_event(void *context, const struct esdb_event *e, struct esdb_tex
     (void)line, (void)err;
     if (e->position < s->x->stop && (s->x->stop == UINT64_MAX || e->epoch_us <= s->x->until_us))
         s->before = e->version + 1;
-    else
-        s->later = MIN(s->later, e->version);
+    else if (e->version < s->later.version)
+        s->later = (struct esdb_event){.version = e->version, .position = e->position, .epoch_us = e->epoch_us};
     return 0;
 }
 
@@ -85,11 +85,27 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
     return rc;
 }
 
+/* An archive of another history is as good as the source's own if the stop comes before the histories part. */
+static int decide_owner_until_stop(const struct source *s, enum es_archive_owner *owner, struct esdb_error *err) {
+    struct es_archive_fork fork;
+    int rc = es_archive_decide_owner(s->x->from, &s->m, owner, err);
+    if (rc < 0 || *owner != ES_ARCHIVE_OF_OTHER_HISTORY || s->later.version == UINT64_MAX)
+        return rc;
+    rc = es_archive_fork_find(s->x->from, &s->m, &fork, err);
+    if (rc < 0)
+        return rc;
+    fork.reused_from = UINT64_MAX; /* the new store will not know what the source has done after the fork */
+    rc = es_archive_fork_shares(s->x->from, &fork, &s->later, err);
+    if (rc == 1)
+        *owner = ES_ARCHIVE_OWN;
+    return MIN(rc, 0);
+}
+
 /* An archive that was written after the stop belongs to the store only for earlier events that compaction has taken
  * from the log. */
 static int copy_until_stop(struct source *s, struct esdb_error *err) {
     enum es_archive_owner owner;
-    int rc = es_archive_decide_owner(s->x->from, &s->m, &owner, err);
+    int rc = decide_owner_until_stop(s, &owner, err);
     if (rc < 0)
         return rc;
     if (owner == ES_ARCHIVE_OF_OTHER_STORE) /* no erasure would reach it */
@@ -98,7 +114,7 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
         return copy_whole(s, err);
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
         return es_buffer_printf(&s->x->abandoned, "%s\n", s->key) < 0 ? es_fail(err, -ENOMEM, "%s", s->key) : 0;
-    const struct es_stream_length length = {fmt_checksum(s->m.stream, s->m.stream_len), s->before, s->later};
+    const struct es_stream_length length = {fmt_checksum(s->m.stream, s->m.stream_len), s->before, s->later.version};
     uint64_t intact = 0;
     if (es_buffer_add(s->x->lengths, &length, sizeof length) < 0)
         return es_fail(err, -ENOMEM, "%s", s->key);
@@ -113,7 +129,7 @@ static int copy_until_stop(struct source *s, struct esdb_error *err) {
 
 static int take_one(struct es_restored_archives *x, esdb_archive *from, esdb_archive *to, const char *key,
                     struct esdb_error *err) {
-    struct source s = {.x = x, .folder = to, .key = key, .fd = -1, .later = UINT64_MAX};
+    struct source s = {.x = x, .folder = to, .key = key, .fd = -1, .later.version = UINT64_MAX};
     struct esdb_error why = {0};
     int rc = es_archive_get(from, key, &s.fd, &why);
     if (rc == 0)

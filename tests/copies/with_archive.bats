@@ -250,6 +250,36 @@ fork_inside_archive() {
     restores_alone e{0..12} f{0..3}
 }
 
+@test "a restore to a time before the fork cuts an inherited archive, and its versions go on from there" {
+    time=$(esdb-read a --id e8 --jq .epoch_us)
+    fork_inside_archive
+    backs_up_silently
+    rm -r cold colder
+    esdb-backup restore --to "$time" bk new 2>advice
+    assert_events new e{0..8}
+    follow_advice 'is lost'
+    ESDB_STORE=$PWD/new
+    add g0 g1
+    assert_equal "$(esdb-read a --id g0 --jq .version)" 9
+    keep 1
+    assert_events new e{0..8} g0 g1
+    esdb-verify -q
+}
+
+@test "events that a restore to a time has dropped do not return with a second restore to that time" {
+    time=$(esdb-read a --id e8 --jq .epoch_us)
+    fork_inside_archive
+    esdb-backup -q restore --to "$time" plain earlier
+    ESDB_STORE=$PWD/earlier
+    esdb-stream set --archive="$PWD/colder" a
+    add g{0..3}
+    keep 1
+    backs_up_silently
+    rm -r cold colder
+    esdb-backup -q restore --to "$time" bk new
+    assert_events new e{0..8}
+}
+
 @test "versions that a restore has skipped are not missed" {
     for _ in {1..12}; do printf '%020000d\n' 0 | esdb-append -q --lines -t A a; done
     position=$(esdb-read a --versions 12 --jq .position)
