@@ -125,12 +125,14 @@ static bool is_outside_query(const struct check *c, struct esdb_text stream, uin
            info.own && (info.last_position >= c->q->to_position || info.last_epoch_us > c->q->until_us);
 }
 
-/* Like find_missing(), but skips the gaps of a summary that do not concern the query. */
+/* Like find_missing(), but skips the gaps of a summary that do not concern the query. A restored store fills even those,
+ * because a reader that meets an abandoned history looks for the store's own archives of the same versions. */
 static bool find_wanted(const struct check *c, const struct es_removal *r, struct esdb_text erased, uint64_t *first,
                         uint64_t *last) {
     const uint64_t end = *last;
+    const bool wants_all = r->replaced_position == 0 || (c->filling && c->a->db->settings.restored);
     while (find_missing(c, r->stream, erased, first, last)) {
-        if (r->replaced_position == 0 || !is_outside_query(c, r->stream, *first, *last))
+        if (wants_all || !is_outside_query(c, r->stream, *first, *last))
             return true;
         *first = *last + 1;
         *last = end;

@@ -11,6 +11,7 @@ struct comparison {
     esdb *db;
     struct esdb_text stream;
     struct es_version_range versions;
+    const struct esdb_query *range; /* only removals within its positions and times count; NULL: all do */
     uint64_t fork_position, own_from;
     struct es_coverage *have;
     struct es_archive_rules rules;
@@ -22,6 +23,12 @@ static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_
     struct es_stream_filter only;
     q.from_version = c->versions.from;
     q.to_version = c->versions.to;
+    if (c->range) {
+        q.from_position = c->range->from_position;
+        q.to_position = c->range->to_position;
+        q.since_us = c->range->since_us;
+        q.until_us = c->range->until_us;
+    }
     int rc = es_stream_filter_init(&only, &q, err);
     if (rc < 0)
         return rc;
@@ -175,8 +182,9 @@ static int stop_if_lacking(void *context, const struct es_removal *r, struct esd
 }
 
 bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
-                                struct es_version_range versions, struct es_coverage *have) {
-    struct comparison c = {.db = db, .stream = stream, .versions = versions, .have = have};
+                                struct es_version_range versions, const struct esdb_query *range,
+                                struct es_coverage *have) {
+    struct comparison c = {.db = db, .stream = stream, .versions = versions, .range = range, .have = have};
     assert(stream.len <= FMT_STREAM_NAME_MAX);
     if (fork->certain_end == 0)
         return true;

@@ -152,6 +152,57 @@ with libesdb.Store("store") as store: print(len(store.load_aggregate("a", archiv
     assert_output 1
 }
 
+# go_on_in_former_directories NIGHTS: the store archives b1, b2 and so on into three directories in turn, and "out" has the same
+# versions of the abandoned history.
+go_on_in_former_directories() {
+    local point night
+    add a a0
+    add z z
+    point=$(last_position)
+    events 40 a | esdb-append -q
+    esdb-scavenge -q --no-require-snapshot --archive=out --before-version 1 a # so that the restore skips no versions
+    archive a
+    restore_to "$point"
+    esdb-stream set --archive=out z
+    for ((night = 1; night <= $1; night++)); do
+        add a "b$night-1" "b$night-2"
+        esdb-scavenge -q --no-require-snapshot --archive="former$((night * 3 / ($1 + 1)))" --keep 1 a
+    done
+}
+
+ranges_are_whole() {
+    local positions nth order
+    mapfile -t positions < <(esdb-read a --with-archive --jq .position)
+    assert_equal "${#positions[@]}" "$1"
+    for nth in "${!positions[@]}"; do
+        for order in '' --reverse; do
+            esdb-read a --with-archive ${order:+"$order"} --from "${positions[nth]}" --jq .position >shown
+            assert_equal "$(sort -n shown | paste -sd ' ')" "${positions[*]:nth}"
+            esdb-read a --with-archive ${order:+"$order"} --to "${positions[nth]}" --jq .position >shown
+            assert_equal "$(sort -n shown | paste -sd ' ')" "${positions[*]:0:nth+1}"
+        done
+    done
+}
+
+@test "an abandoned history does not make a range miss the former directories that it does not need" {
+    go_on_in_former_directories 3
+    ranges_are_whole 7
+    position=$(esdb-read a --with-archive --id b1-1 --jq .position)
+    rm -r former0
+    run -0 esdb-read a --with-archive --from $((position + 1)) --count
+    run -9 esdb-read a --with-archive --from "$position" --count
+}
+
+@test "a range does not miss such directories after enough scavenges for a summary" {
+    go_on_in_former_directories 12
+    archive filler # compacts the records that the summary replaces
+    ranges_are_whole 25
+    position=$(esdb-read a --with-archive --id b7-1 --jq .position)
+    rm -r former0
+    run -0 esdb-read a --with-archive --from "$position" --count
+    assert_output 12
+}
+
 @test "after two restores, the shared part of the second archive is not missed because of the first" {
     local point
     restore_into_archive

@@ -382,7 +382,7 @@ static void judge_omitted(struct es_archive_merge *m, const struct run *r, struc
     if (omitted.from > omitted.to)
         return;
     es_archived_stream_cover_own(r->stream, omitted, r->fork_position, &own);
-    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, omitted, &own))
+    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, omitted, &m->sieve.q, &own))
         note_other_history(m, r->name);
     es_coverage_release(&own);
 }
