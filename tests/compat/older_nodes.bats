@@ -5,14 +5,17 @@ load ../lib/load
 load ../lib/cluster
 load ../lib/merging
 
+setup() {
+    esdb_setup
+    skip_if_variant
+}
+
 teardown() {
     cluster_stop
 }
 
-# with_b_of VERSION: a runs this version.
-with_b_of() {
-    skip_if_variant
-    needs_release "$1" esdb-raftd
+# Node a runs this version, and node b the release in OLD.
+start_mixed_cluster() {
     new_store a
     as_of_old a
     nights 1 16
@@ -29,7 +32,8 @@ older_ones() {
 }
 
 @test "a node of 0.3 is named by the scavenge that it keeps from merging" {
-    with_b_of 0.3.0
+    needs_release 0.3.0 esdb-raftd
+    start_mixed_cluster
     assert_equal "$(older_ones a)" b
     run -0 esdb-scavenge -S a --upgrade
     assert_output --partial 'could be merged into others, but only while every node'
@@ -39,7 +43,8 @@ older_ones() {
 }
 
 @test "a node of 0.4 is named on every host, until it is restarted" {
-    with_b_of 0.4.0
+    needs_release 0.4.0 esdb-raftd
+    start_mixed_cluster
     for node in a b; do
         assert_equal "$(older_ones $node)" b
         run -0 esdb-cluster check -S $node
@@ -56,7 +61,8 @@ older_ones() {
 }
 
 @test "a node of 0.5 is named as one that ignores an archive policy" {
-    with_b_of 0.5.0
+    needs_release 0.5.0 esdb-raftd
+    start_mixed_cluster
     danger='b runs an older version of esdb-raftd; a scavenge of that version ignores esdb-stream set --archive'
     run -0 esdb-stream set -S a --archive 'log-*'
     assert_output --partial "$danger"
@@ -71,8 +77,8 @@ older_ones() {
 }
 
 @test "a node of 1.0 is named as older, but not as a danger to archives" {
-    with_b_of 1.0.0
-    needs_release 1.0.0 esdb-tar # b verifies the archives that it copies
+    needs_release 1.0.0 esdb-raftd esdb-tar # b verifies the archives that it copies
+    start_mixed_cluster
     for node in a b; do
         run -0 esdb-stream set -S $node --archive "expiring-$node"
         assert_output ''
@@ -90,7 +96,8 @@ older_ones() {
 }
 
 @test "an older node is named when archives expire, and only then" {
-    with_b_of 0.4.0
+    needs_release 0.4.0 esdb-raftd
+    start_mixed_cluster
     events 2 expiring | esdb-append -S a -q
     esdb-scavenge -S a -q --archive=cold --keep 1 --no-require-snapshot expiring
     run -0 esdb-archive -S a delete -q --archive cold --before 2200-01-01 expiring

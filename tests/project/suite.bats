@@ -56,6 +56,10 @@ mapped() {
     run -1 grep -l 'compat/released[" ]' tests/*/*.bats
 }
 
+@test "tests spell out the release and the programs that they need, so that CI can compile just those beforehand" {
+    run -1 grep -P '^ *needs_release (?![0-9.]+( esdb-[a-z]+)+( #.*)?$)' tests/*/*.bats
+}
+
 @test "each line is in exactly one shard" {
     assert_equal "$(for k in 1 2 3 4 5 6; do seq 20 | SHARD=$k/6 scripts/shard; done | sort -n)" "$(seq 20)"
     assert_equal "$(seq 20 | SHARD='' scripts/shard)" "$(seq 20)"

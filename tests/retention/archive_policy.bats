@@ -222,7 +222,7 @@ secrets_in() {
 }
 
 @test "the previous release opens and scavenges a store with an archive policy, and keeps the record" {
-    needs_release 0.5.0
+    needs_release 0.5.0 esdb-scavenge esdb-stream esdb-verify esdb-tar
     esdb-stream set --max-count 1 --archive=old a
     esdb-stream set --max-count 1 b
     log b 3000

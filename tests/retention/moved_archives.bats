@@ -127,7 +127,7 @@ copy_archives() {
 }
 
 @test "the previous release opens and scavenges a store whose archives were moved out of it" {
-    needs_release 0.5.0
+    needs_release 0.5.0 esdb-scavenge esdb-verify esdb-read esdb-tar
     esdb-stream set --max-count 1 --archive a
     night a
     mv store/archive/a new
