@@ -67,7 +67,7 @@ only_on_stopped_c() {
     esdb-scavenge -S b -q --erase e0
     esdb-scavenge -S b -q --erase e4
     wait_for 30 holds a '1 2 3 5 6 7 8'
-    rm -r b/archive
+    mv b/archive lost # in one step, because the daemon would fill the folder again while rm empties it
     start_node d
     for n in a b d; do wait_for 30 holds $n '1 2 3 5 6 7 8'; done
 
