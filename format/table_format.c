@@ -395,13 +395,17 @@ static uint32_t find_child(const struct fmt_table *t, const struct fmt_section *
     return child >= s->first_block && child < parent ? child : 0;
 }
 
+static int fetch_leaf(struct fmt_table_cursor *c) {
+    c->payload = fmt_table_block(c->table, c->leaf, c->section->type, &c->entries);
+    return c->payload && c->entries > 0 ? 0 : -1;
+}
+
 /* Opens a leaf; fmt_table_next() then returns its first entry. */
 static int enter_leaf(struct fmt_table_cursor *c, uint32_t leaf) {
-    c->payload = fmt_table_block(c->table, leaf, c->section->type, &c->entries);
     c->leaf = leaf;
     c->entry = UINT16_MAX;
     c->at = 0;
-    return c->payload && c->entries > 0 ? 0 : -1;
+    return fetch_leaf(c);
 }
 
 int fmt_table_next(struct fmt_table_cursor *c) {
@@ -412,6 +416,8 @@ int fmt_table_next(struct fmt_table_cursor *c) {
         if (enter_leaf(c, c->leaf + 1) != 0)
             return -1;
         next = 0;
+    } else if (c->table->source && fetch_leaf(c) != 0) { /* other blocks may have been requested since */
+        return -1;
     }
     c->entry = next;
     return take_entry(c->payload, &c->at, &c->key, &c->value) ? 0 : -1;

@@ -148,8 +148,8 @@ int fmt_table_end(struct fmt_table_builder *b);
 
 /* Provides the blocks of a table that is not entirely in memory. */
 struct fmt_block_source {
-    /* Returns a block with a verified checksum, or NULL if it is damaged or unreadable. It is valid until a few other
-     * blocks were requested; a look-up needs only one at a time. */
+    /* Returns a block with a verified checksum, or NULL if it is damaged or unreadable. It is valid until another
+     * block is requested, of this table or of one that shares its cache. */
     const unsigned char *(*block)(void *context, uint32_t number);
     /* Keeps blocks returned from now on valid as long as the table. Returns 0 or a negative code. */
     int (*hold)(void *context);
@@ -190,8 +190,8 @@ static inline size_t fmt_table_bitmap_size(const struct fmt_table *t) {
 const char *fmt_table_open_source(struct fmt_table *t, const unsigned char *block0, size_t size,
                                   const struct fmt_block_source *source);
 
-/* To be called before keeping a cursor while others use the table: what the cursor returns stays valid. Returns 0 or a
- * negative code. */
+/* Keeps the keys, values and entries that are returned from now on valid as long as the table. Otherwise they are valid
+ * only as long as their block: see fmt_block_source. Returns 0 or a negative code. */
 static inline int fmt_table_hold(const struct fmt_table *t) {
     return t->source ? t->source->hold(t->source->context) : 0;
 }
@@ -230,7 +230,7 @@ struct fmt_table_cursor {
 int fmt_table_seek(struct fmt_table_cursor *c, const struct fmt_table *t, const struct fmt_section *s,
                    struct esdb_text key);
 
-/* Moves to the next key. Returns 0, 1 at the end, or -1: damaged. */
+/* Moves to the next key, whatever was read in between. Returns 0, 1 at the end, or -1: damaged. */
 int fmt_table_next(struct fmt_table_cursor *c);
 
 /* Verifies all checksums, entry counts, the order of keys and the trees. Returns NULL, or a description of the fault

@@ -316,6 +316,31 @@ static void sealed_and_active_segments(void **state) {
     assert_true(found[1].active > 0 && found[1].sealed > 0);
 }
 
+/* The postings of each order are in another block of the index, so reading them pushes the block of the names out of the cache. */
+static void streams_that_are_far_apart_in_the_index(void **state) {
+    const struct esdb_text pattern = test_text("order-?");
+    struct esdb_query q = all_orders(0);
+    char name[NAME_ROOM];
+    (void)state;
+    for (unsigned logs = 1; logs <= 6; logs++) {
+        for (unsigned n = 0; n < logs + 2; n++) {
+            snprintf(name, sizeof name, "order-%u", n);
+            add_log(name, 1);
+            snprintf(name, sizeof name, "order-%u-log", n);
+            add_log(name, n < logs ? FMT_BLOCK_PAYLOAD / 8 : 0);
+        }
+        append_batch();
+        test_add(store.batch, "audit", "Request", NULL, test_data(SEGMENT_SIZE - 4096)); /* fills a segment */
+        append_batch();
+    }
+    q.streams = &pattern;
+    compare(&q, NULL);
+    q.flags = ESDB_REVERSE;
+    compare(&q, NULL);
+    assert_int_equal(found[0].sealed, 3 + 4 + 5 + 6 + 7 + 8);
+    assert_int_equal(found[1].sealed, found[0].sealed);
+}
+
 static void compacted_compressed_and_merged_segments(void **state) {
     uint64_t names[SEGMENTS_MAX];
     (void)state;
@@ -470,6 +495,7 @@ static void a_larger_log_is_not_looked_at(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_STORE(sealed_and_active_segments),
+        WITH_STORE(streams_that_are_far_apart_in_the_index),
         WITH_STORE(compacted_compressed_and_merged_segments),
         WITH_STORE(missing_and_damaged_files),
         WITH_STORE(damage_in_a_selected_event_is_reported),

@@ -11,9 +11,25 @@
 #include "libcore/files/table_file.h"
 #include "tests/unit/fault_os.h"
 
-enum { ENTRIES = 1000 * 1000, EACH = FMT_BLOCK_PAYLOAD / 4, BLOCKS = ENTRIES / EACH };
+enum { ENTRIES = 1000 * 1000, EACH = FMT_BLOCK_PAYLOAD / 4, BLOCKS = ENTRIES / EACH, KEYS = 1000, KEY_ROOM = 32 };
 
-/* A file `table` in a new directory with an array section whose entry i is 3 * i. */
+static struct esdb_text key_of(char room[KEY_ROOM], uint32_t i) {
+    snprintf(room, KEY_ROOM, "key-%020u", i);
+    return test_text(room);
+}
+
+static void put_keys(struct fmt_table_builder *b) {
+    struct es_fences levels = {0};
+    const struct fmt_fences fences = es_fences_of(&levels);
+    char room[KEY_ROOM];
+    fmt_table_keys_begin(b, FMT_SECTION_STREAMS);
+    for (uint32_t i = 0; i < KEYS; i++)
+        assert_int_equal(fmt_table_keys_put(b, &fences, key_of(room, i), &i, sizeof i), 0);
+    assert_int_equal(fmt_table_keys_end(b, &fences), 0);
+    es_fences_release(&levels);
+}
+
+/* A file `table` in a new directory with an array section whose entry i is 3 * i, and a section of keys. */
 static int make_table(char dir[TEST_PATH]) {
     struct fmt_table_header h = {.kind = FMT_TABLE_SEGMENT, .first_index = 1, .last_index = 2};
     struct fmt_table_builder b;
@@ -26,6 +42,7 @@ static int make_table(char dir[TEST_PATH]) {
         assert_int_equal(fmt_table_array_put(&b, bytes), 0);
     }
     assert_int_equal(fmt_table_array_end(&b), 0);
+    put_keys(&b);
     assert_int_equal(fmt_table_end(&b), 0);
     test_make_dir(dir);
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -73,6 +90,30 @@ static void a_block_that_is_held_stays(void **state) {
     for (uint32_t i = 0; i < ENTRIES; i += EACH)
         assert_non_null(entry(&t, i));
     assert_int_equal(fmt_get32(first), 21);
+    es_table_close(&t);
+    es_block_cache_close(cache);
+    close(fd);
+    test_remove_dir(dir);
+}
+
+/* The table is read so often that it is mapped on the way. */
+static void a_cursor_goes_on_after_other_blocks_were_read(void **state) {
+    (void)state;
+    char dir[TEST_PATH], room[KEY_ROOM];
+    struct es_block_cache *cache = NULL;
+    struct es_table t;
+    struct fmt_table_cursor c;
+    int fd = make_table(dir);
+    assert_int_equal(es_table_open_cached(&cache, fd, "table", &t), 0);
+    assert_int_equal(fmt_table_seek(&c, &t.table, fmt_table_find(&t.table, FMT_SECTION_STREAMS), test_text("")), 0);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        assert_true(fmt_text_equal(c.key, key_of(room, i)));
+        assert_memory_equal(c.value.at, &i, sizeof i);
+        for (uint32_t others = test_below(6); others > 0; others--)
+            assert_non_null(entry(&t, test_below(ENTRIES)));
+        assert_int_equal(fmt_table_next(&c), i + 1 == KEYS);
+    }
+    assert_non_null(es_table_blocks_mapped(t.blocks));
     es_table_close(&t);
     es_block_cache_close(cache);
     close(fd);
@@ -229,6 +270,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_is_read_block_by_block_and_mapped_when_it_is_asked_a_lot),
         cmocka_unit_test(a_block_that_is_held_stays),
+        cmocka_unit_test(a_cursor_goes_on_after_other_blocks_were_read),
         cmocka_unit_test(a_damaged_block_is_found_each_time_and_the_others_serve),
         cmocka_unit_test(tables_share_a_cache_and_do_not_use_up_the_descriptors),
         cmocka_unit_test(a_stream_is_read_whatever_the_size_of_its_events),
