@@ -12,6 +12,10 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/asan_interface.h>
+#endif
+
 #define SLOTS 4u       /* a look-up holds at most one block; every process must fault in the page of each slot */
 #define READS_MAX 512u /* per table, which is then mapped: a page fault at a random place costs two reads of a block */
 
@@ -37,13 +41,22 @@ struct es_table_blocks {
     struct es_table *whole; /* set once it is mapped */
 };
 
+/* Any request may evict the previous block, but few do. So AddressSanitizer is told to report every use of an earlier one. */
+static unsigned char *use_slot(struct es_block_cache *c, unsigned slot) {
+#ifdef __SANITIZE_ADDRESS__
+    ASAN_POISON_MEMORY_REGION(c->block, sizeof c->block);
+    ASAN_UNPOISON_MEMORY_REGION(c->block[slot], FMT_BLOCK_SIZE);
+#endif
+    return c->block[slot];
+}
+
 static const unsigned char *fetch(struct es_table_blocks *b, uint32_t number) {
     struct es_block_cache *c = b->cache;
     for (unsigned i = 0; i < SLOTS; i++)
         if (c->tag[i].file == b->file && c->tag[i].number == number)
-            return c->block[i];
+            return use_slot(c, i);
     unsigned slot = c->next;
-    unsigned char *block = c->block[slot];
+    unsigned char *block = use_slot(c, slot);
     c->tag[slot].file = 0;
     b->reads++;
     if (es_pread(b->fd, block, FMT_BLOCK_SIZE, (uint64_t)number * FMT_BLOCK_SIZE) != (ssize_t)FMT_BLOCK_SIZE ||
