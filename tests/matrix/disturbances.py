@@ -65,6 +65,19 @@ class Disturbance:
         return [i for i in ids if i.startswith(self.world.victim + '.') and 'gate' not in i]
 
 
+class LargeLog(Disturbance):
+    """A segment fills with other streams, so a pattern finds its few events there through several blocks of the index."""
+    name = 'large log'
+    events_per_block = 510
+
+    def strike(self, read, unread, consumers):
+        world = self.world
+        events = [world.event('pub-rare-0')]
+        for n in 1, 2, 3:
+            events += [world.event(f'web-{n}') for _ in range(self.events_per_block)] + [world.event(f'pub-rare-{n}')]
+        world.append([*events, world.event('pub-rare-4')], atomic=True)
+
+
 class Scavenge(Disturbance):
     name = 'scavenge'
     tells = {9}
@@ -693,4 +706,4 @@ ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchiv
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
-       RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives]
+       RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives, LargeLog]

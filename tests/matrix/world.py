@@ -226,7 +226,10 @@ class World:
         return ids_in(self.run('esdb-read', *options, ok=(0, 4)).stdout)
 
     def selected(self):
-        return self.read('--link', 'feed') if 'link' in self.selection else self.read('pub-*')
+        """What the consumers must get. It is found without their pattern, so that a fault of patterns cannot hide itself."""
+        if 'link' in self.selection:
+            return self.read('--link', 'feed')
+        return [event_id for event_id in self.read('--all') if event_id.startswith('pub-')]
 
     def end_position(self):
         return json.loads(self.run('esdb-read', '--all', '--system', '-r', '-n', '1').stdout)['position'] + 1
