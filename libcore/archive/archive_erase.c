@@ -521,10 +521,7 @@ int esdb_archive_erase(esdb_archive *a, struct esdb_text event_id, struct esdb_t
 /* ---- recorded erasures and permanent deletions ---- */
 
 bool es_archive_is_closed(const struct es_tombstones *l, struct esdb_text stream) {
-    struct es_stream_tombstones tombstones;
-    char name[FMT_CLOSED_LEN];
-    es_tombstones_find(l, stream, &tombstones);
-    return tombstones.closed || es_tombstones_knows(l, es_tombstones_hashed(stream, name));
+    return es_tombstones_first(l, stream) == UINT64_MAX;
 }
 
 /* Deletes an archive if it belongs to this store. *gone: it does. */

@@ -167,6 +167,25 @@ static int repack_ranges(struct es_tombstones *l) {
     return 0;
 }
 
+/* The entry keeps its meta_version. */
+static void close_entry(struct es_tombstones *l, struct es_tombstones_entry *e) {
+    if (e->first_version == UINT64_MAX)
+        return;
+    l->replaced_ranges += e->erased;
+    e->first_version = UINT64_MAX;
+    e->deleted_before = e->truncated_before = e->erased = 0;
+}
+
+/* Closes the entry of the stream that "$closed:HASH" stands for, if there is one. */
+static void close_subject(struct es_tombstones *l, struct esdb_text hashed) {
+    uint64_t hash;
+    if (!es_subject_hash(hashed, &hash))
+        return;
+    for (size_t at = hash & (l->slots - 1); l->slot[at].name_len; at = (at + 1) & (l->slots - 1))
+        if (l->slot[at].hash == hash)
+            close_entry(l, &l->slot[at]);
+}
+
 int es_tombstones_set(struct es_tombstones *l, struct esdb_text stream, const struct es_stream_tombstones *tombstones) {
     struct es_tombstones_entry *e = entry_of(l, stream);
     if (!e)
@@ -182,17 +201,22 @@ int es_tombstones_set(struct es_tombstones *l, struct esdb_text stream, const st
     for (; erased.len > 0 && fmt_tombstone_next_erased(&erased, &r.from, &r.to); e->erased++)
         if (es_buffer_add(&l->erased, &r, sizeof r) < 0)
             return -ENOMEM;
-    l->any_forgotten |= tombstones->closed && fmt_is_system(stream);
     e->first_version = tombstones->first_version;
     e->deleted_before = tombstones->deleted_before;
     e->truncated_before = tombstones->truncated_before;
     e->meta_version = (uint64_t)tombstones->meta_version;
+    if (tombstones->closed && fmt_is_system(stream)) {
+        l->any_forgotten = true;
+        close_subject(l, stream);
+    } else if (es_tombstones_is_forgotten(l, stream)) {
+        close_entry(l, e);
+    }
     return 0;
 }
 
 bool es_tombstones_is_forgotten(const struct es_tombstones *l, struct esdb_text stream) {
     char room[FMT_CLOSED_LEN];
-    return es_tombstones_knows(l, es_tombstones_hashed(stream, room));
+    return l->any_forgotten && es_tombstones_knows(l, es_tombstones_hashed(stream, room));
 }
 
 int es_tombstones_forget(struct es_tombstones *l, struct esdb_text stream) {

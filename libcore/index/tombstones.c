@@ -77,13 +77,15 @@ int es_tombstones_in_view(struct es_view *active, struct esdb_text stream, uint6
         return 0;
     }
     int rc = newest_of(active, fmt_name_join(room, FMT_META_PREFIX, stream), end_position, &tombstones, err);
-    if (rc == ESDB_ENOTFOUND) { /* this record may be all that is left of a closed stream */
-        size_t len = fmt_tombstone_closed_name(stream, closed);
-        rc = newest_of(active, (struct esdb_text){closed, len}, end_position, &forgotten, err);
-        if (rc == 0) {
-            forgotten.meta_version = -1;
+    if (rc == ESDB_ENOTFOUND || (rc == 0 && !tombstones.closed && !fmt_is_system(stream))) {
+        const struct esdb_text hashed = {closed, fmt_tombstone_closed_name(stream, closed)};
+        const int found = newest_of(active, hashed, end_position, &forgotten, err);
+        if (found == 0) {
+            forgotten.meta_version = rc == 0 ? tombstones.meta_version : -1;
             tombstones = forgotten;
         }
+        if (found != ESDB_ENOTFOUND)
+            rc = found;
     }
     if (rc == ESDB_ENOTFOUND) /* it may have been in a damaged segment */
         rc = es_index_is_whole(active->db, err);

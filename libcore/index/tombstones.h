@@ -1,5 +1,8 @@
 /* tombstones.h: which events of streams are hidden, as of a position, by deletions, truncations and closed names.
- * Tombstones, events in "$meta:STREAM", record this (format/tombstone_record.h); stream/delete.c writes them. Of system streams, only links' have any. */
+ * Tombstones, events in "$meta:STREAM", record this (format/tombstone_record.h); stream/delete.c writes them. Of system streams, only links' have any.
+ *
+ * The newest tombstone of a stream decides, unless "$meta:$closed:HASH" says that the stream was permanently deleted. Compaction
+ * then removes all its tombstones, so a node that was away can have older ones without the one that closed it. */
 #ifndef ES_INDEX_TOMBSTONES_H
 #define ES_INDEX_TOMBSTONES_H
 

@@ -19,6 +19,7 @@
 #define NAMES_MAX (16u << 20) /* bytes */
 #define EXPIRED_MIN 64        /* fewer cost less than the list does */
 #define EVENTS_PER_STREAM 8   /* reading so many new events costs about as much as one expired stream */
+#define STAMP_SEED 1          /* 0 up to version 1.3, whose lists may leave out a permanently deleted stream */
 
 /* ---- the set ---- */
 
@@ -145,7 +146,7 @@ static int stamp_segments(esdb *db, uint64_t active, uint64_t *out) {
     int rc = es_segment_list_until(db, active - 1, &names, &count, NULL);
     if (rc < 0)
         return rc;
-    *out = 0;
+    *out = STAMP_SEED;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct stat st = {0};
         char file[ES_NAME_SIZE];
@@ -174,6 +175,18 @@ static bool fits_log(const struct es_unexpired_header *h, esdb *db) {
            esdb_bookmark_check(db, &h->end, NULL) == 0;
 }
 
+/* Returns whether the event is the permanent deletion of a stream that may not be listed. A node that was away gets only the
+ * hash of the name, so it has to look at all streams to find what it must remove. */
+static bool closes_unlisted(const struct es_unexpired *u, const struct fmt_event *e) {
+    uint64_t hash;
+    if (!fmt_name_has_prefix(e->stream_id, FMT_CLOSED_PREFIX) || !es_subject_hash(subject_of(e->stream_id), &hash))
+        return false;
+    for (uint32_t at = (uint32_t)hash, offset; es_hash_index_next(&u->by_name, (uint32_t)hash, &at, &offset);)
+        if (fmt_checksum(u->names.chars + offset, strlen(u->names.chars + offset)) == hash)
+            return false;
+    return true;
+}
+
 static int add_new_in(struct es_unexpired *u, struct es_view *v) {
     const uint64_t first = v->seg->header.first_position, from = u->header.end.position;
     int rc = 0;
@@ -181,7 +194,7 @@ static int add_new_in(struct es_unexpired *u, struct es_view *v) {
         struct fmt_event e;
         rc = es_view_event(v, (uint32_t)ordinal, &e, NULL);
         if (rc == 0)
-            rc = add(u, subject_of(e.stream_id));
+            rc = closes_unlisted(u, &e) ? ESDB_END : add(u, subject_of(e.stream_id));
         else if (rc == ESDB_ENOTFOUND) /* removed */
             rc = 0;
     }
@@ -409,13 +422,16 @@ static int write_if_changed(const struct es_unexpired *u, const esdb *db) {
     return rc;
 }
 
-void es_unexpired_save(const struct es_unexpired *u, esdb *db, uint64_t records_max) {
+void es_unexpired_save(struct es_unexpired *u, esdb *db, uint64_t records_max) {
     struct listing l = {.db = db, .records_max = records_max};
     assert(db->holds_compaction);
     if (db->tables < 0)
         return;
     es_directory_close(db->directory); /* its tables may be older than the compaction */
     db->directory = NULL;
+    if (u->is_known &&
+        !add_new(u, db)) /* the hashes that compaction has recorded, while their names are still listed */
+        es_unexpired_release(u);
     if (!make_list(&l, u) || write_if_changed(&l.list, db) < 0) {
         (void)es_unlinkat(db->tables, FILE_NAME);
         (void)es_unlinkat(db->tables, "." FILE_NAME ".tmp");

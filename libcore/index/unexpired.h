@@ -5,7 +5,8 @@
  * there may be copies and archives.
  *
  * Where most streams have expired, compaction lists the others in the derived file tables/unexpired (FORMAT.md section 9).
- * Whoever uses that list adds the streams that have had an event or a tombstone since. */
+ * Whoever uses that list adds the streams that have had an event or a tombstone since. The list is void once the hash
+ * of a stream that it does not name is recorded as permanently deleted. */
 #ifndef ES_INDEX_UNEXPIRED_H
 #define ES_INDEX_UNEXPIRED_H
 
@@ -52,6 +53,6 @@ int es_tombstones_open_unexpired(esdb *db, uint64_t end_position, struct es_tomb
 
 /* After a compaction, with its lock held: writes the list if it has changed, or deletes it if it is of no use. *u is from before
  * that compaction. A stream with more than records_max tombstones stays listed, since compaction may yet remove some. */
-void es_unexpired_save(const struct es_unexpired *u, esdb *db, uint64_t records_max);
+void es_unexpired_save(struct es_unexpired *u, esdb *db, uint64_t records_max);
 
 #endif

@@ -37,8 +37,9 @@ static int make_metadata(const struct es_holds *holds, struct esdb_text name, ui
     return rc;
 }
 
-/* Records the names that no subscription awaits, and leaves only those in the list. */
-static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *names, size_t *count,
+/* Records the names that no subscription awaits, and leaves only those in the list. *outdated counts the others that may go:
+ * the log has only older tombstones of them, so another node has recorded them already. */
+static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *names, size_t *count, size_t *outdated,
                           struct esdb_error *err) {
     struct esdb_text *metadata = es_pool_alloc(memory, *count * sizeof *metadata);
     struct es_holds holds;
@@ -50,7 +51,10 @@ static int note_unawaited(esdb *db, struct es_pool *memory, struct esdb_text *na
         struct esdb_text holder = {0};
         uint64_t closed_at = 0, needed = es_holds_find_notices(&holds, names[i], &holder);
         rc = es_closed_position(db, names[i], &closed_at, err);
-        if (rc == 0 && needed > closed_at) {
+        if (rc == ESDB_END) {
+            ++*outdated;
+            rc = 0;
+        } else if (rc == 0 && needed > closed_at) {
             rc = make_metadata(&holds, names[i], closed_at, memory, &metadata[kept]);
             es_holds_warn_of_name(&holds, names[i]);
             names[kept++] = names[i];
@@ -70,11 +74,12 @@ int es_closed_names_forget(esdb *db, struct es_tombstones *tombstones, size_t *c
     struct es_buffer list = {0};
     int rc = list_closed(tombstones, &memory, &list);
     struct esdb_text *names = (struct esdb_text *)(void *)list.at;
-    *count = list.len / sizeof *names;
-    if (rc == 0 && *count > 0)
-        rc = note_unawaited(db, &memory, names, count, err);
-    for (size_t i = 0; rc == 0 && i < *count; i++)
+    size_t noted = list.len / sizeof *names, outdated = 0;
+    if (rc == 0 && noted > 0)
+        rc = note_unawaited(db, &memory, names, &noted, &outdated, err);
+    for (size_t i = 0; rc == 0 && i < noted; i++)
         rc = es_tombstones_forget(tombstones, names[i]);
+    *count = noted + outdated;
     es_buffer_release(&list);
     es_pool_release(&memory);
     return rc;

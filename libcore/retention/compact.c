@@ -411,6 +411,8 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
         rc = es_pass_on(err, damage.code, &damage);
     db->borrowers--;
     es_unlock_compaction(db);
+    es_late_streams_warn(&c.late, db);
+    es_late_streams_release(&c.late);
     es_superseded_release(&c.superseded);
     es_window_release(&c.window);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("segments", out->segments), ES_COUNT("events", out->events)));

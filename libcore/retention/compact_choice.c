@@ -49,12 +49,24 @@ static bool goes_with_closed(const struct es_compaction *c, struct esdb_text nam
     return es_is_about_closed(c->tombstones, with_meta, name);
 }
 
+int es_closed_stream_fate(struct es_compaction *c, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
+    uint64_t first_late = UINT64_MAX;
+    if (!es_tombstones_is_forgotten(c->tombstones, stream))
+        return ES_REMOVE;
+    const int rc = es_late_streams_first(&c->late, c->db, stream, &first_late, err);
+    if (rc < 0)
+        return rc;
+    return version < first_late ? ES_REMOVE : ES_KEEP;
+}
+
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
 int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e) {
     struct es_stream_tombstones tombstones;
     bool newest = false;
     es_tombstones_find(c->tombstones, e->stream_id, &tombstones);
-    if (tombstones.closed || goes_with_closed(c, e->stream_id))
+    if (tombstones.closed)
+        return es_closed_stream_fate(c, e->stream_id, e->version, &c->problem);
+    if (goes_with_closed(c, e->stream_id))
         return ES_REMOVE;
     if (fmt_is_system(e->stream_id) && e->version >= tombstones.truncated_before)
         return system_fate(c, e);
@@ -143,7 +155,12 @@ static int stream_changes(struct es_compaction *c, struct es_view *v, struct esd
     struct es_stream_tombstones tombstones;
     bool newest = true, blank;
     es_tombstones_find(c->tombstones, name, &tombstones);
-    *out = tombstones.closed || goes_with_closed(c, name);
+    if (tombstones.closed) {
+        const int fate = es_closed_stream_fate(c, name, s->first_version, err);
+        *out = fate == ES_REMOVE;
+        return fate < 0 ? fate : 0;
+    }
+    *out = goes_with_closed(c, name);
     int rc = *out ? 0 : superseded_change(c, v, name, s, out, err);
     if (rc == 0 && !*out)
         rc = copies_change(c, v, name, s, out, err);

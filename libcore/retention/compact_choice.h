@@ -9,6 +9,7 @@
 #include "libcore/query/copies.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/retention/replaced_truncations.h"
+#include "libcore/stream/late_events.h"
 
 enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_REMOVE };
 enum es_rewrite_form { ES_AS_IT_WAS, ES_COMPRESSED, ES_PLAIN };
@@ -35,6 +36,7 @@ struct es_compaction {
     struct es_superseded superseded;
     struct es_replaced_truncations replaced;
     struct es_copies copies;
+    struct es_late_streams late;
     struct es_window window;
     struct esdb_compaction *out;
     struct esdb_error problem; /* first error that left a segment unchanged */
@@ -42,6 +44,9 @@ struct es_compaction {
 
 /* Returns an enum es_fate, or an error. */
 int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e);
+
+/* The same for an event of a permanently deleted stream. */
+int es_closed_stream_fate(struct es_compaction *c, struct esdb_text stream, uint64_t version, struct esdb_error *err);
 
 /* Sets *out if compaction would change a sealed segment. */
 int es_compaction_changes(struct es_compaction *c, uint64_t name, bool *out, struct esdb_error *err);

@@ -49,14 +49,14 @@ int es_heal_open_copy(const esdb *db, struct esdb_error *err) {
 
 /* A look-up that fails leaves the event in place, and c->problem set. */
 static int erasure_of(struct es_compaction *c, const struct fmt_event *e) {
-    char hashed[FMT_CLOSED_LEN];
     bool is_stale = false;
-    if (es_tombstones_first(c->tombstones, e->stream_id) == UINT64_MAX ||
-        es_is_about_closed(c->tombstones, false, e->stream_id))
+    if (es_tombstones_first(c->tombstones, e->stream_id) == UINT64_MAX)
+        return es_closed_stream_fate(c, e->stream_id, e->version, &c->problem) == ES_REMOVE ? ES_REMOVE : ES_KEEP;
+    if (es_is_about_closed(c->tombstones, false, e->stream_id))
         return ES_REMOVE;
     if (fmt_is_meta(e->stream_id)) { /* the name of a closed stream, if this node has forgotten it */
-        struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
-        return es_tombstones_knows(c->tombstones, es_tombstones_hashed(stream, hashed)) ? ES_REMOVE : ES_KEEP;
+        const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+        return es_tombstones_is_forgotten(c->tombstones, stream) ? ES_REMOVE : ES_KEEP;
     }
     if (es_tombstones_erased(c->tombstones, e->stream_id, e->version))
         return ES_BLANK;
@@ -122,6 +122,7 @@ static void end(struct es_compaction *c) {
     es_copies_release(&c->copies);
     es_tombstones_close(c->tombstones);
     es_window_release(&c->window);
+    es_late_streams_release(&c->late);
     c->db->borrowers--;
     if (c->db->holds_compaction)
         es_unlock_compaction(c->db);

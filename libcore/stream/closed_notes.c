@@ -11,13 +11,19 @@
 
 int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_CLOSED));
+    struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
-    int rc = es_one_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), -1, &c, &e, err);
-    *out = rc == 0 ? e.position : 0;
-    if (rc == 0)
-        esdb_cursor_close(c);
-    return rc < 0 ? rc : 0;
+    esdb_query_init(&q);
+    q.types = &type;
+    q.type_count = 1;
+    const int rc = es_newest_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), &q, &c, &e, err);
+    if (rc != 0)
+        return rc;
+    *out = e.position;
+    esdb_cursor_close(c);
+    return 0;
 }
 
 /* Copies the reason, if there is one, from the tombstone of a permanently deleted stream. */

@@ -9,7 +9,7 @@
 int es_closed_note(esdb *db, const struct esdb_text *streams, const struct esdb_text *metadata, size_t count,
                    struct esdb_error *err);
 
-/* Finds the position of the tombstone of a permanently deleted stream; 0: it is gone. */
+/* Finds the position of the tombstone that permanently deleted a stream. ESDB_END: the log does not have it. */
 int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct esdb_error *err);
 
 #endif

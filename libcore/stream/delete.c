@@ -21,6 +21,7 @@
 #include "libcore/query/truncation_end.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
+#include "libcore/stream/late_events.h"
 #include "libcore/stream/origin.h"
 
 #define REASON_MAX 1024u /* of a deletion: a frame must hold ES_DECISIONS_MAX of them */
@@ -330,7 +331,16 @@ int es_stream_delete_because(esdb *db, struct esdb_text stream_id, int64_t expec
         return es_fail(err, ESDB_EINVALID, "the reason must be UTF-8 of at most %u bytes", REASON_MAX);
     const enum fmt_tombstone_kind kind = hard ? FMT_TOMBSTONE_CLOSED : FMT_TOMBSTONE_DELETED;
     const struct change c = {.db = db, .stream = stream_id, .kind = kind, .expected = expected, .reason = reason};
-    return change(&c, out, err);
+    struct esdb_error why = {0};
+    int rc = change(&c, out, &why);
+    if (rc == ESDB_ENOTFOUND && hard && expected == ESDB_ANY) {
+        const int repeated = es_late_events_delete(db, stream_id, err);
+        if (repeated == 0 && out)
+            *out = (struct esdb_receipt){0};
+        if (repeated != ESDB_END)
+            return repeated;
+    }
+    return es_pass_on(err, rc, &why);
 }
 
 int es_stream_undelete(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,

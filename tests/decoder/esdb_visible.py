@@ -10,6 +10,8 @@ import json
 import re
 import sys
 
+from esdb_checksum import checksum
+
 TYPES = ("$stream-deleted", "$stream-undeleted", "$stream-truncated", "$stream-closed")
 DATA = re.compile(r'\{"deleted_before":(0|[1-9][0-9]*),"truncated_before":(0|[1-9][0-9]*)[},]')
 
@@ -34,11 +36,16 @@ def life_of(events):
     return life
 
 
+def is_closed(stream, closed):
+    """`closed` has the names of the streams with a $stream-closed (L1)."""
+    return "$meta:" + stream in closed or f"$meta:$closed:{checksum(stream.encode()):016x}" in closed
+
+
 def main():
     end = int(sys.argv[1]) if len(sys.argv) > 1 else float("inf")
     events = [(line, json.loads(line)) for line in sys.stdin]
     closed = {e["stream_id"] for _, e in events if e["event_type"] == "$stream-closed"}  # hidden in the past too
-    events = [(line, e) for line, e in events if e["position"] < end and "$meta:" + e["stream_id"] not in closed]
+    events = [(line, e) for line, e in events if e["position"] < end and not is_closed(e["stream_id"], closed)]
     life = life_of(events)
     for line, e in events:
         if e["version"] >= life.get(e["stream_id"], 0):
