@@ -117,17 +117,10 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     return rc;
 }
 
-/* Returns whether taking the subscription failed because of its holder, and not because a cluster is unavailable. */
-static bool is_held(struct es_consumer *c) {
-    struct esdb_subscription_info info;
-
-    return !c->db->settings.replicated || (esdb_subscription_info(c->sub, &info, NULL) == 0 && info.held);
-}
-
 static int hold(struct es_consumer *c) {
     int rc = es_consumer_take(c, esdb_subscription_hold);
 
-    if (rc == ESDB_EUNAVAILABLE && is_held(c))
+    if (rc == ESDB_EUNAVAILABLE && c->sub->was_occupied) /* and not because a cluster is unavailable */
         c->refusal = ES_REFUSED_HELD;
     if (rc != 0 || es_consumer_stopped(c) || c->o->once) /* the first change records the holder */
         return rc;

@@ -76,14 +76,21 @@ static int wait_out_lease(struct named *n, int timeout_ms, struct esdb_error *er
     return es_pass_on(err, rc, &why);
 }
 
-static int hold(struct named *n, const struct esdb_query *q, bool anew, int timeout_ms, struct esdb_error *err) {
+static int open_or_create(struct named *n, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = esdb_subscription_open(n->db, n->name, 0, &n->sub, &why);
-    n->is_new = rc == ESDB_ENOTFOUND && q;
-    if (n->is_new)
-        rc = es_sub_create_projection(n->db, n->name, q, &n->sub, err);
-    else if (rc < 0 && err)
-        *err = why;
+    if (rc != ESDB_ENOTFOUND || !q)
+        return es_pass_on(err, rc, &why);
+    why = (struct esdb_error){0};
+    rc = es_sub_create_projection(n->db, n->name, q, &n->sub, &why);
+    n->is_new = rc == 0;
+    if (rc == ESDB_ECONFLICT) /* created by another process meanwhile */
+        return esdb_subscription_open(n->db, n->name, 0, &n->sub, err);
+    return es_pass_on(err, rc, &why);
+}
+
+static int hold(struct named *n, const struct esdb_query *q, bool anew, int timeout_ms, struct esdb_error *err) {
+    int rc = open_or_create(n, q, err);
     if (rc < 0)
         return rc;
     n->sub->is_of_fold = true;

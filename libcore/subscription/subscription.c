@@ -300,26 +300,38 @@ static void let_go(esdb_subscription *s) {
     s->held = s->claimed = s->leases = s->leased = false;
 }
 
-int esdb_subscription_hold(esdb_subscription *s, int timeout_ms, struct esdb_error *err) {
-    uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
-    if (s->held)
-        return 0;
+/* ES_SUB_OVERTAKEN: it seemed free, but another node's event came before the claim. */
+static int try_hold(esdb_subscription *s, uint64_t deadline, struct esdb_error *err) {
     int rc = es_sub_check_owner(s, err);
     if (rc == 0)
         rc = hold_here(s, deadline, err);
+    s->was_occupied = rc == ESDB_EUNAVAILABLE;
     if (rc == 0)
         rc = es_sub_check_owner(s, err); /* the name may have been removed and used again meanwhile */
     if (rc < 0 && s->held)
         let_go(s);
     if (rc < 0 || !s->node || (s->part && s->record.group)) /* a group has a single lease, of the whole */
         return rc;
-    s->leases = true;
-    rc = esdb_subscription_claim(s, err); /* other nodes know of it only through the lease */
+    s->leases = true; /* other nodes know of it only through the lease */
+    rc = es_sub_carry_out(s, &(struct es_sub_change){.kind = ES_SUB_CLAIMED, .contends = true}, err);
     if (rc == 0)
         rc = es_sub_catch_up(s, err); /* other handles of this process must see it */
-    if (rc < 0)
+    if (rc != 0)
         let_go(s);
     return rc;
+}
+
+/* A process that loses the race for the claim has never been the holder, so it is treated as if it had started later. */
+int esdb_subscription_hold(esdb_subscription *s, int timeout_ms, struct esdb_error *err) {
+    uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
+    if (s->held)
+        return 0;
+    for (int i = 0; i < ES_SUB_CONFLICTS_MAX; i++) {
+        int rc = try_hold(s, deadline, err);
+        if (rc != ES_SUB_OVERTAKEN)
+            return rc;
+    }
+    return es_system_contended(es_sub_name(s), err);
 }
 
 /* ---- by its holder ---- */

@@ -95,8 +95,9 @@ struct esdb_subscription {
     uint64_t link_us;      /* for the next state, unless it is 0 */
     bool has_warned;       /* of a removal or a new link, so that the next state must be written */
     bool held, claimed;
-    bool leases; /* the holder's events start a lease */
-    bool leased; /* and the newest one did */
+    bool was_occupied; /* the last attempt to hold it failed because of another holder */
+    bool leases;       /* the holder's events start a lease */
+    bool leased;       /* and the newest one did */
     uint64_t lease_ms;
     struct es_claim given_up;                        /* by this process's user; its lease is no obstacle */
     uint64_t node;                                   /* raft id of this node; 0: not known yet, or a standalone store */
@@ -120,6 +121,8 @@ struct es_sub_change {
     bool restates; /* the state is repeated, and keeps its time */
     bool deposes;  /* invalidates the current claim */
     bool frees;    /* ends the lease */
+    bool
+        contends; /* a first claim: if another process wrote first, the result is ES_SUB_OVERTAKEN instead of a retry */
     unsigned flags;
 };
 

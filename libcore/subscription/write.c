@@ -167,7 +167,10 @@ int es_sub_carry_out(esdb_subscription *s, const struct es_sub_change *c, struct
         int rc = es_sub_is_divided(s) ? try_divided(s, c, err) : try_change(s, c, err);
         if (rc != ES_SUB_OVERTAKEN)
             return rc;
-        if ((rc = es_sub_catch_up(s, err)) < 0 || (rc = esdb_subscription_look(s, err)) < 0) {
+        rc = es_sub_catch_up(s, err);
+        if (rc == 0 && c->contends && !s->claimed)
+            return ES_SUB_OVERTAKEN;
+        if (rc < 0 || (rc = esdb_subscription_look(s, err)) < 0) {
             s->leased = false;
             return rc;
         }

@@ -92,6 +92,51 @@ held() {
     assert_output 0
 }
 
+# claims_late [OPTION...]: a run on b, whose daemon is stopped, finds the subscription free and sends its claim.
+claims_late() {
+    tail_on b on_b --once "$@"
+    wait_for 30 held b
+    kill -CONT "${node_pid[b]}"
+}
+
+# Leaves the subscription free, and node b unaware of what happens next.
+freeze_b() {
+    cluster_start a b c
+    esdb-sub create work stream -S a
+    append a 1
+    wait_for 30 caught_up
+    kill -STOP "${node_pid[b]}"
+}
+
+@test "--if-free is silent when another node's claim comes first" {
+    freeze_b
+    tail_on a on_a --lease 1h
+    wait_for 30 has_ids on_a 1 1
+    claims_late --if-free
+    wait "$tail"
+    assert_equal "$(cat on_b on_b.err)" ''
+}
+
+@test "a run whose claim comes after another node's whole run continues at that run's checkpoint" {
+    freeze_b
+    esdb-tail -S a --name work --once >on_a
+    append a 2
+    claims_late
+    wait "$tail"
+    assert_equal "$(jq -r .event_id on_b)" e2
+}
+
+@test "a projection that another node has just created is continued" {
+    freeze_b
+    esdb-fold -S a --name total stream --init 0 --reduce '. + 1'
+    esdb-fold -S b --name total stream --init 0 --reduce '. + 1' >on_b 3>&- 4>&- &
+    tails+=($!)
+    outlast 1 "${tails[0]}" # it waits for its daemon to create the projection
+    kill -CONT "${node_pid[b]}"
+    wait "${tails[0]}"
+    assert_equal "$(cat on_b)" 1
+}
+
 @test "a holder that is killed: its own host takes over at once, another one within the lease" {
     cluster_start a b c
     append a 1
