@@ -240,6 +240,26 @@ spoil() {
     fi
 }
 
+@test "advice about a lost majority keeps the events that a lost node has archived" {
+    cluster_start a b c
+    esdb-stream set -S a --max-count 1 --archive numbers
+    put a 1
+    wait_for 30 caught_up
+    kill_node c
+    for n in 2 3 4; do put a "$n"; done
+    esdb-scavenge -q -S a
+    assert_equal "$(numbers a)" 4
+    kill_node a
+    kill_node b
+    start_node c --recover --without a,b
+    logged c 'get back what is intact'
+    local commands
+    commands=$(advised 'esdb-backup restore.*')
+    wait_for 30 healthy c
+    bash -e -o pipefail -c "${commands/OLD/a}"
+    assert_equal "$(esdb-read -S c --with-archive numbers | jq .data | xargs)" '1 2 3 4'
+}
+
 @test "advice about damage on every node works" {
     found a
     for n in one two three; do put a "\"event-$n\""; done
