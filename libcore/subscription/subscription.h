@@ -121,8 +121,7 @@ struct es_sub_change {
     bool restates; /* the state is repeated, and keeps its time */
     bool deposes;  /* invalidates the current claim */
     bool frees;    /* ends the lease */
-    bool
-        contends; /* a first claim: if another process wrote first, the result is ES_SUB_OVERTAKEN instead of a retry */
+    bool contends; /* a first claim: if another process wrote first, it ends with ES_SUB_OVERTAKEN */
     unsigned flags;
 };
 
