@@ -27,6 +27,7 @@ struct gathering {
     struct es_buffer kept, unerased, lacking; /* key lists */
     struct es_buffer obstacles;               /* what this visit could not read: messages, each followed by a NUL */
     bool has_unsearched_location;
+    bool lacks_own; /* some of the lacking archives belong into the store's own folder */
     struct esdb_error *err;
 };
 
@@ -196,6 +197,7 @@ static int visit_all(struct gathering *g) {
 /* Events that were archived after the earlier backup was made may still be in its log. */
 static int note_lacking(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     struct gathering *g = context;
+    g->lacks_own |= gap->was_in_store;
     g->from->keeps_earlier |= !g->sink->was || gap->position >= g->sink->was->end_position;
     return es_buffer_printf(&g->lacking, "%s\n", gap->versions.key) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
 }
@@ -237,7 +239,13 @@ static void warn_of(enum es_warning w, const char *problem, const struct es_buff
         es_warn(w, "%s %s, and %zu more", problem, first.key, more);
 }
 
+/* Every backup needs the archives of the store's own folder, so it would not help to leave out --with-archive. */
 static const char *flaw_of(const struct gathering *g) {
+    if (g->lacks_own && g->from->db->settings.replicated)
+        return "the backup has the whole log, but lacks archives that this node may have yet to copy from another one; "
+               "back up again after esdb-cluster wait --healthy, and if they are still missing, run esdb-verify";
+    if (g->lacks_own)
+        return ES_LACKS_ARCHIVES;
     if (g->lacking.len > 0 && g->has_unsearched_location)
         return "the backup has the whole log, but lacks archived events; make their directory available, or, if they "
                "are on tape or behind a command, back up to a new target without --with-archive";

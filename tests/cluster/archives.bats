@@ -262,13 +262,18 @@ only_on_stopped_c() {
     archived a
     run -9 esdb-backup -S c backup
     assert_output --partial "the backup lacks the archive $key"
+    run -9 esdb-backup -S c --with-archive whole
+    assert_output --regexp 'may have yet to copy.*esdb-cluster wait --healthy'
+    refute_output --partial tape
     run -0 esdb-verify c
     assert_line --partial "note: $key: this node has yet to copy"
     run -4 esdb-archive -S c delete --lost $key
     rm c/archive/s
-    wait_for 30 has c $key
+    esdb-cluster wait -S c --healthy --timeout 60s
     esdb-backup -S c backup
     has backup $key
+    esdb-backup -S c whole
+    has whole $key
 }
 
 @test "a node with a slow disk waits for the lists of the others before it gives up an archive" {

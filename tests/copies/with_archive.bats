@@ -159,6 +159,14 @@ END
     [ ! -e called ]
 }
 
+@test "an archive that is lost from the store's own directory brings no advice about tapes" {
+    keep 2 --archive="$ESDB_STORE/archive"
+    rm "$ESDB_STORE/archive/a/6-7.archive"
+    run -9 esdb-backup -q --with-archive bk
+    assert_output --partial 'run esdb-verify'
+    refute_output --partial tape
+}
+
 @test "another store's file with the same name is skipped" {
     mv cold away
     (
