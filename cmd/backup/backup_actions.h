@@ -25,6 +25,9 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
  * *reason_to_keep becomes NULL if the file may be overwritten, and otherwise a static text that says what it is. */
 int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep);
 
+/* After a backup with gaps: returns whether that file must be set aside, by the rule of kept_backup.h. */
+bool cmd_backup_needs_earlier_tar(const struct es_backup_source *s, const char *file);
+
 /* On a node of a replicated store, waits until it has everything that was committed; warns if that cannot be confirmed.
  * Returns the time for es_note_backup(). */
 uint64_t cmd_backup_begin(esdb *db);

@@ -13,6 +13,7 @@
 #include "cmd/backup/backup_actions.h"
 #include "cmd/backup/compressor.h"
 #include "cmd/select/archive_option.h"
+#include "libcore/backup/kept_backup.h"
 #include "libcore/base/status.h"
 #include "libcore/files/known_place.h"
 #include "libcore/os/calls.h"
@@ -25,8 +26,9 @@ struct archive {
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
-    bool keeps_earlier;
-    struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
+    const char *file;           /* NULL: standard output */
+    const char *reason_to_keep; /* what the earlier file is; NULL: it may be replaced */
+    struct esdb_error lack;     /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
 
 static int put(void *context, const void *bytes, size_t len) {
@@ -72,6 +74,12 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
     cmd_progress_update(&a->progress, done, total, true);
 }
 
+static void judge_earlier(void *context, const struct es_backup_source *s) {
+    struct archive *a = context;
+    if (a->file && !a->reason_to_keep && cmd_backup_needs_earlier_tar(s, a->file))
+        a->reason_to_keep = ES_MAY_HAVE_LACKING_EVENTS;
+}
+
 /* Returns the store's own name: the last component of its real path. */
 static const char *name_of(const char *path, char real[PATH_MAX]) {
     const char *slash = realpath(path, real) ? strrchr(real, '/') : NULL;
@@ -88,7 +96,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     const bool with_archive = cmd_has("with-archive");
     const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
                                               .with_archive = with_archive,
-                                              .keeps_earlier = &a->keeps_earlier,
+                                              .on_gaps = judge_earlier,
                                               .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
@@ -155,11 +163,8 @@ static void remove_on_signal(const char *temporary) {
             signal(signals[i], SIG_IGN);
 }
 
-/* Sets the file aside if there is a reason, or the new backup gives one. Returns 0 or -errno. */
-static int keep_earlier(const struct archive *a, const char *file, const char *reason) {
-    struct stat st;
-    if (!reason && a->keeps_earlier && lstat(file, &st) == 0 && S_ISREG(st.st_mode))
-        reason = ES_MAY_HAVE_LACKING_EVENTS;
+/* Sets the file aside if there is a reason. Returns 0 or -errno. */
+static int keep_earlier(const char *file, const char *reason) {
     if (!reason)
         return 0;
     const int rc = es_keep_earlier_backup(AT_FDCWD, file, reason);
@@ -178,8 +183,8 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
     if (status != 0)
         return status;
     remove_on_signal(temporary);
-    const char *reason_to_keep;
-    status = cmd_backup_check_earlier_tar(db, file, &reason_to_keep);
+    a->file = file;
+    status = cmd_backup_check_earlier_tar(db, file, &a->reason_to_keep);
     if (status == 0)
         status = write_archive(db, a, name, r);
     int rc = -ECANCELED;
@@ -187,7 +192,7 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
         rc = fsync(a->fd) == 0 ? 0 : -errno;
     unfinished = NULL; /* after the sync, which is long enough to be interrupted */
     if (rc == 0)
-        rc = keep_earlier(a, file, reason_to_keep);
+        rc = keep_earlier(file, a->reason_to_keep);
     rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
     if (rc < 0 && status == 0) {
         cmd_message("%s: %s", file, strerror(-rc));

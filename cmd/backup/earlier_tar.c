@@ -8,6 +8,7 @@
 #include "cmd/backup/tar_reader.h"
 #include "libcore/backup/backup_history.h"
 #include "libcore/backup/backup_kind.h"
+#include "libcore/backup/kept_backup.h"
 #include "libcore/os/calls.h"
 
 /* Returns whether the archive notes its last frame. Those of esdb 0.4 do not. */
@@ -99,4 +100,49 @@ int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason
     cmd_tar_reader_release(&r);
     es_close(&fd);
     return status;
+}
+
+/* The manifest has only the checksums of the keys. Returns whether the key list is complete. */
+static bool list_archives(struct cmd_tar_reader *r, const struct es_backup_reader *b, struct es_buffer *keys) {
+    const size_t expected = es_manifest_archive_count(&b->contents);
+    size_t count = 0;
+    uint64_t size;
+    cmd_tar_rewind(r);
+    for (const char *path; count < expected && (path = cmd_tar_next(r, &size));) {
+        const char *key = es_backup_archive_key_of(b, path);
+        if (key) {
+            es_buffer_printf(keys, "%s\n", key);
+            count++;
+        }
+    }
+    return count == expected && !keys->failed;
+}
+
+static bool is_of_store(esdb *db, struct es_backup_reader *b) {
+    enum es_backup_relation relation;
+    return es_compare_with_backup(db, b, &relation, NULL) == 0 && relation == ES_BACKUP_OF_STORE;
+}
+
+static bool is_needed(const struct es_backup_source *s, const char *file, struct cmd_tar_reader *r) {
+    struct es_backup_reader b;
+    struct es_buffer keys = {0};
+    const bool is_known = open_backup(r, file, &b) && is_of_store(s->db, &b) && list_archives(r, &b, &keys);
+    const bool must_stay = !is_known || es_earlier_backup_is_needed(s, &b, es_buffer_text(&keys));
+    es_buffer_release(&keys);
+    es_backup_reader_release(&b);
+    return must_stay;
+}
+
+bool cmd_backup_needs_earlier_tar(const struct es_backup_source *s, const char *file) {
+    struct cmd_tar_reader r;
+    struct stat st;
+    if (lstat(file, &st) < 0 || !S_ISREG(st.st_mode))
+        return false;
+    int fd = es_open_input(file);
+    if (fd < 0)
+        return true;
+    const bool must_stay = cmd_tar_reader_init(&r, fd) < 0 || is_needed(s, file, &r);
+    cmd_tar_reader_release(&r);
+    es_close(&fd);
+    return must_stay;
 }

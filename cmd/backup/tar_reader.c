@@ -8,7 +8,6 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "libcore/base/tar.h"
 #include "libcore/os/calls.h"
 
 int cmd_tar_reader_init(struct cmd_tar_reader *r, int fd) {
@@ -92,17 +91,48 @@ static bool skip_to_header(struct cmd_tar_reader *r) {
     return true;
 }
 
-bool cmd_tar_find(struct cmd_tar_reader *r, const char *path, uint64_t *size) {
+static bool read_header(struct cmd_tar_reader *r, char header[ES_TAR_BLOCK], uint64_t *size) {
+    if (!skip_to_header(r) || !read_bytes(r, header, ES_TAR_BLOCK) || memcmp(header + 257, "ustar", 5) != 0)
+        return false;
+    header[ES_TAR_NAME_MAX + 1] = header[135] = '\0'; /* the ends of the path and the size */
+    *size = strtoull(header + 124, NULL, 8);
+    if (*size >= ES_TAR_SIZE_MAX)
+        return false;
+    r->skip = (*size + ES_TAR_BLOCK - 1) / ES_TAR_BLOCK * ES_TAR_BLOCK;
+    return true;
+}
+
+/* Reads a pax header, and returns the path that it gives to the next file, or NULL. */
+static const char *read_long_path(struct cmd_tar_reader *r, uint64_t size) {
+    if (size >= sizeof r->path || !cmd_tar_read(r, r->path, (size_t)size))
+        return NULL;
+    r->path[size] = '\0';
+    r->path[strcspn(r->path, "\n")] = '\0';
+    const char *record = strstr(r->path, " path=");
+    return record ? record + strlen(" path=") : NULL;
+}
+
+const char *cmd_tar_next(struct cmd_tar_reader *r, uint64_t *size) {
     char header[ES_TAR_BLOCK];
-    while (skip_to_header(r) && read_bytes(r, header, sizeof header) && memcmp(header + 257, "ustar", 5) == 0) {
-        header[ES_TAR_NAME_MAX + 1] = header[135] = '\0'; /* the ends of the path and the size */
-        *size = strtoull(header + 124, NULL, 8);
-        if (*size >= ES_TAR_SIZE_MAX)
-            return false;
-        r->skip = (*size + ES_TAR_BLOCK - 1) / ES_TAR_BLOCK * ES_TAR_BLOCK;
-        const char *slash = strchr(header, '/');
-        if (slash && strcmp(slash + 1, path) == 0)
-            return true;
+    const char *path = NULL;
+    while (read_header(r, header, size)) {
+        if (header[156] == 'x') {
+            path = read_long_path(r, *size);
+            continue;
+        }
+        if (!path)
+            path = memcpy(r->path, header, strlen(header) + 1);
+        const char *slash = strchr(path, '/');
+        if (slash)
+            return slash + 1;
+        path = NULL;
     }
+    return NULL;
+}
+
+bool cmd_tar_find(struct cmd_tar_reader *r, const char *path, uint64_t *size) {
+    for (const char *next; (next = cmd_tar_next(r, size));)
+        if (strcmp(next, path) == 0)
+            return true;
     return false;
 }

@@ -3,20 +3,26 @@
 #define CMD_BACKUP_TAR_READER_H
 
 #include "cmd/common/cmd.h"
+#include "libcore/base/tar.h"
 
 struct cmd_tar_reader {
     int fd;                   /* borrowed */
     struct ZSTD_DCtx_s *zstd; /* at most one of the two is set */
     struct LZ4F_dctx_s *lz4;
-    uint64_t offset;    /* of the next read from the file */
-    uint64_t skip;      /* bytes up to the next header */
-    size_t used, count; /* of `input` */
+    uint64_t offset;                 /* of the next read from the file */
+    uint64_t skip;                   /* bytes up to the next header */
+    size_t used, count;              /* of `input` */
+    char path[ES_TAR_PATH_MAX + 32]; /* of the current file, or the pax record with it */
     unsigned char input[64 << 10];
 };
 
 /* Returns 0 or -errno. Release the reader in any case. */
 int cmd_tar_reader_init(struct cmd_tar_reader *r, int fd);
 void cmd_tar_reader_release(struct cmd_tar_reader *r);
+
+/* Goes on to the next file, and returns its path relative to the archive's directory, valid until the next call. NULL: the
+ * archive ends, or the rest is unreadable. */
+const char *cmd_tar_next(struct cmd_tar_reader *r, uint64_t *size);
 
 /* Goes on to a file, whose path is relative to the archive's directory. Returns false if the rest of the archive lacks it, is
  * unreadable, or is no tar archive. The files in between are read only if the archive is compressed. */

@@ -17,6 +17,7 @@
 
 #include "libcore/backup/backup_archives.h"
 #include "libcore/backup/backup_history.h"
+#include "libcore/backup/kept_backup.h"
 #include "libcore/backup/restore.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/known_place.h"
@@ -372,8 +373,21 @@ static int fill(struct backup *b) {
     return rc < 0 ? fail(b, rc, "writing the backup") : 0;
 }
 
+/* The new backup has taken over every archive of the earlier one that it needs, so only the log matters. */
+static bool is_earlier_needed(const struct backup *b) {
+    struct es_backup_reader earlier;
+    if (!b->from.r.incremental || b->from.gaps.len == 0)
+        return false;
+    int rc = es_backup_reader_init(&earlier, &(struct es_target){.where = b->place.path}, false, NULL);
+    if (rc == 0)
+        rc = es_backup_reader_choose(&earlier, 0, NULL);
+    const bool is_needed = rc < 0 || es_earlier_backup_is_needed(&b->from, &earlier, (struct esdb_text){0});
+    es_backup_reader_release(&earlier);
+    return is_needed;
+}
+
 static int commit(struct backup *b) {
-    if (!b->from.r.incremental || !b->from.keeps_earlier)
+    if (!is_earlier_needed(b))
         return es_new_directory_commit(&b->place, b->from.r.incremental, b->err);
     const int rc = es_keep_earlier_backup(b->place.parent, b->place.name, ES_MAY_HAVE_LACKING_EVENTS);
     return rc < 0 ? fail(b, rc, "setting the earlier backup aside") : es_new_directory_commit(&b->place, false, b->err);

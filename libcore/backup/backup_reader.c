@@ -68,11 +68,15 @@ static int follow_directory(struct es_backup_reader *b, struct esdb_error *err) 
     return rc < 0 ? es_fail(err, rc, "%s", b->where) : held.st_ino != named.st_ino;
 }
 
-static void take_manifest(struct es_backup_reader *b, const struct es_backup_manifest *m) {
+/* Leaves *m empty. */
+static void take_manifest(struct es_backup_reader *b, struct es_backup_manifest *m) {
     b->end = (struct es_log_end){m->end_index, m->end_position, m->end_checksum, m->last_epoch_us};
     b->is_end_listed = m->end_listed > 0;
     for (size_t i = 0; i < es_manifest_count(m); i++)
         es_buffer_add(&b->segments, &es_manifest_segment(m, i)->name, sizeof(uint64_t));
+    es_manifest_release(&b->contents);
+    b->contents = *m;
+    *m = (struct es_backup_manifest){0};
 }
 
 static int read_directory(struct es_backup_reader *b, struct esdb_error *err) {
@@ -141,7 +145,6 @@ int es_backup_reader_init_packed(struct es_backup_reader *b, const char *where, 
     memcpy(b->settings.user.store_id, m.store_id, sizeof m.store_id);
     b->settings.incarnation = m.incarnation;
     take_manifest(b, &m);
-    es_manifest_release(&m);
     return b->segments.failed ? es_fail(err, -ENOMEM, "%s", where) : 0;
 }
 
@@ -286,6 +289,7 @@ void es_backup_reader_release(struct es_backup_reader *b) {
     es_close(&b->dir);
     es_close(&b->held_fd);
     es_buffer_release(&b->segments);
+    es_manifest_release(&b->contents);
     es_buffer_release(&b->listing);
     es_target_manifest_release(&b->manifest);
 }
@@ -336,6 +340,13 @@ int es_backup_archive_keys(const struct es_backup_reader *b, struct es_buffer *o
         if (p->object.offset == 0 && fmt_begins(ES_PATH(&b->manifest, p), ARCHIVES))
             es_buffer_printf(out, "%s\n", ES_PATH(&b->manifest, p) + strlen(ARCHIVES));
     return out->failed ? es_fail(err, -ENOMEM, "%s", b->where) : 0;
+}
+
+const char *es_backup_archive_key_of(const struct es_backup_reader *b, const char *path) {
+    if (!fmt_begins(path, ARCHIVES))
+        return NULL;
+    const char *key = path + strlen(ARCHIVES);
+    return es_manifest_find_archive(&b->contents, key) ? key : NULL;
 }
 
 static int get_file(struct es_backup_reader *b, const char *path, struct esdb_error *err) {

@@ -20,9 +20,10 @@ struct es_backup_reader {
     struct es_target_manifest manifest;
     /* set by es_backup_reader_choose() */
     struct es_settings settings;
-    struct es_log_end end;     /* only ES_CHAIN() of its checksum is known */
-    bool is_end_listed;        /* backup_ends.h */
-    struct es_buffer segments; /* uint64_t: their names, ascending */
+    struct es_log_end end;              /* only ES_CHAIN() of its checksum is known */
+    bool is_end_listed;                 /* backup_ends.h */
+    struct es_buffer segments;          /* uint64_t: their names, ascending */
+    struct es_backup_manifest contents; /* of an ordinary backup */
     /* internal */
     int dir;                  /* -1: it is continuous or packed */
     es_backup_unpack *unpack; /* NULL: it is not packed */
@@ -70,6 +71,9 @@ uint64_t es_backup_segment_of(const struct es_backup_reader *b, uint64_t index);
 
 /* Adds the keys of the archives to a key list (archive_cluster.h), also those that only earlier states have. */
 int es_backup_archive_keys(const struct es_backup_reader *b, struct es_buffer *out, struct esdb_error *err);
+
+/* Returns the key within `path` if the manifest of an ordinary backup lists that file as an archive, or else NULL. */
+const char *es_backup_archive_key_of(const struct es_backup_reader *b, const char *path);
 
 /* These return the descriptor of a temporary copy of a file. What is lost of it reads as zeros, and a missing file is
  * empty. The caller closes an archive. A segment stays open until another one is asked for. */

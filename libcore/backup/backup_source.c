@@ -68,6 +68,7 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
     s->db->borrowers--;
     free(s->names);
+    es_buffer_release(&s->gaps);
     es_manifest_release(&s->manifest);
     if (rc >= 0)
         *out = s->r;

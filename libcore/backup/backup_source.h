@@ -7,6 +7,13 @@
 #include "libcore/backup/ordinary_backup.h"
 #include "libcore/log/read_horizon.h"
 
+/* Archived versions of a stream that a backup lacks. */
+struct es_backup_gap {
+    uint64_t stream; /* es_origin_name() */
+    uint64_t from, to;
+    uint64_t position; /* of the record that says that they were archived */
+};
+
 struct es_backup_source {
     esdb *db;
     const struct esdb_backup_options *o;
@@ -20,9 +27,9 @@ struct es_backup_source {
     struct es_log_end end;
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
-    const char *flaw;   /* static text: why the backup is incomplete; NULL: it is not */
-    bool keeps_earlier; /* an earlier backup may have archived events that this one lacks */
-    int listing_error;  /* why the store has not listed the end */
+    const char *flaw;      /* static text: why the backup is incomplete; NULL: it is not */
+    struct es_buffer gaps; /* struct es_backup_gap; only a backup with all archives lists them */
+    int listing_error;     /* why the store has not listed the end */
 };
 
 /* Call es_backup_finish() in any case. */

@@ -161,8 +161,8 @@ int es_backup_tar(esdb *db, const char *name, int (*write)(void *context, const 
     int rc = es_backup_begin(&s.from, db, request, err);
     if (rc == 0)
         rc = put_all(&s);
-    if (request->keeps_earlier)
-        *request->keeps_earlier = s.from.keeps_earlier;
+    if (rc == 0 && s.from.gaps.len > 0 && request->on_gaps)
+        request->on_gaps(request->o.context, &s.from);
     return es_backup_finish(&s.from, rc, out, err);
 }
 

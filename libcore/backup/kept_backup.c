@@ -1,10 +1,111 @@
-/* kept_backup.c: sets aside an earlier backup that may have events which the new one lacks. */
+#include "libcore/backup/kept_backup.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 
-#include "libcore/backup/backup_source.h"
+#include "libcore/archive/archive_cluster.h"
+#include "libcore/backup/intact_frames.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/one_event.h"
+#include "libcore/stream/origin.h"
+
+/* A search of the earlier backup for the versions that the new one lacks. */
+struct search {
+    const struct es_backup_source *from;
+    struct es_backup_reader *earlier;
+    esdb *store; /* opened after the new backup took the log, so it shows no event that had left by then */
+    struct es_coverage lacking; /* all of those versions */
+    struct es_coverage recent;  /* those that were archived after the earlier backup was made */
+    bool has_found;
+};
+
+static int cover_gaps(struct search *s) {
+    for (ES_EACH(es_backup_gap, gap, s->from->gaps)) {
+        es_coverage_put(&s->lacking, gap->stream, gap->from, gap->to);
+        if (gap->position >= s->earlier->end.position)
+            es_coverage_put(&s->recent, gap->stream, gap->from, gap->to);
+    }
+    const int rc = es_coverage_join(&s->lacking, NULL);
+    return rc == 0 ? es_coverage_join(&s->recent, NULL) : rc;
+}
+
+static uint64_t name_of(const struct search *s, struct esdb_text stream) {
+    return es_origin_name(s->from->db->settings.user.store_id, stream);
+}
+
+static bool has_lacking_archive(const struct search *s, struct esdb_text keys) {
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (es_coverage_overlaps(&s->lacking, name_of(s, ES_ARCHIVE_STREAM(&e)), e.from, e.to))
+            return true;
+    return false;
+}
+
+static bool is_still_in_log(const struct search *s, const struct fmt_event *e) {
+    struct es_event_trace trace;
+    return es_stream_trace(s->store, e->stream_id, e->version, &trace, NULL) == 0 && trace.checksum == e->checksum;
+}
+
+/* An archived event stays hidden in the log until it is compacted away, and a restore to an earlier time shows it. If it is
+ * hidden in both backups, the new one is as good as the earlier one. */
+static void check_event(void *context, const unsigned char *at, const struct fmt_event *e, uint32_t ordinal) {
+    struct search *s = context;
+    (void)at, (void)ordinal;
+    if (s->has_found || (e->flags & FMT_EVENT_ERASED))
+        return;
+    const uint64_t stream = name_of(s, e->stream_id);
+    if (es_coverage_overlaps(&s->lacking, stream, e->version, e->version))
+        s->has_found = es_coverage_overlaps(&s->recent, stream, e->version, e->version) || !is_still_in_log(s, e);
+}
+
+/* Returns whether all frames of the segment, up to `last`, are intact and have no event that is sought. */
+static bool is_segment_dispensable(struct search *s, uint64_t name, uint64_t last) {
+    struct es_intact_frames frames = {0};
+    uint64_t index = name;
+    const int rc = es_frames_of_backup(&frames, s->earlier, name, NULL);
+    while (rc == 0 && !s->has_found && index <= last && es_frames_seek(&frames, index) && frames.frame.index <= index) {
+        if (fmt_frame_has_events(&frames.frame))
+            fmt_frame_visit(&frames.frame, frames.bytes, check_event, s);
+        index = frames.end.last_index + 1;
+    }
+    es_frames_release(&frames);
+    return !s->has_found && index > last;
+}
+
+static bool is_in_new_backup(const struct search *s, const struct es_backup_segment *was) {
+    const struct es_backup_segment *now = es_manifest_find(&s->from->manifest, was->name);
+    return now && now->size == was->size && now->digest == was->digest;
+}
+
+/* While a disk of archives stays away, each run reads only the segments that have changed. */
+static bool is_log_dispensable(struct search *s) {
+    const struct es_backup_manifest *m = &s->earlier->contents;
+    const size_t count = es_manifest_count(m);
+    for (size_t i = 0; i < count; i++) {
+        const struct es_backup_segment *segment = es_manifest_segment(m, i);
+        const uint64_t last = i + 1 < count ? es_manifest_segment(m, i + 1)->name - 1 : m->end_index;
+        if (s->recent.ranges.len == 0 && is_in_new_backup(s, segment))
+            continue;
+        if (!is_segment_dispensable(s, segment->name, last))
+            return false;
+    }
+    return true;
+}
+
+bool es_earlier_backup_is_needed(const struct es_backup_source *from, struct es_backup_reader *earlier,
+                                 struct esdb_text archives) {
+    struct search s = {.from = from, .earlier = earlier};
+    bool is_needed = true;
+    if (cover_gaps(&s) == 0 && !has_lacking_archive(&s, archives) &&
+        esdb_open(from->db->path, ESDB_READ, &s.store, NULL) == 0) {
+        is_needed = !is_log_dispensable(&s);
+        esdb_close(s.store);
+    }
+    es_coverage_release(&s.recent);
+    es_coverage_release(&s.lacking);
+    return is_needed;
+}
 
 int es_keep_earlier_backup(int dir, const char *name, const char *reason) {
     char kept[PATH_MAX + sizeof ".kept-4294967295"];

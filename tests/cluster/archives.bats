@@ -259,12 +259,14 @@ only_on_stopped_c() {
     cluster_start a b c
     mkdir c/archive
     touch c/archive/s # in the way of the stream's folder
+    esdb-backup -S c --with-archive whole
     archived a
     run -9 esdb-backup -S c backup
     assert_output --partial "the backup lacks the archive $key"
     run -9 esdb-backup -S c --with-archive whole
     assert_output --regexp 'may have yet to copy.*esdb-cluster wait --healthy'
     refute_output --partial tape
+    [ ! -e whole.kept-1 ]
     run -0 esdb-verify c
     assert_line --partial "note: $key: this node has yet to copy"
     run -4 esdb-archive -S c delete --lost $key

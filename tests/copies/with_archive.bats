@@ -415,6 +415,105 @@ fork_inside_archive() {
     restores_alone e{0..9}
 }
 
+back_up_tar() {
+    run "-$1" esdb-backup -q --with-archive --tar bk.tar --name bk --compress
+}
+
+# back_up_both STATUS: to the directory bk, and to the file bk.tar.
+back_up_both() {
+    run "-$1" esdb-backup -q --with-archive bk
+    back_up_tar "$1"
+}
+
+seal_and_compact() {
+    printf '%033000d\n' 0 0 0 | esdb-append -q --batch 1 --lines -t A filler
+    esdb-scavenge -q --compact-only
+}
+
+assert_kept() {
+    assert_equal "$(find . -maxdepth 1 -name '*.kept-*' -printf '%f\n' | sort | paste -s -d ' ')" "$*"
+}
+
+@test "an earlier backup that has none of the lacking events is replaced" {
+    keep 0
+    seal_and_compact
+    back_up_both 0
+    add e10 e11
+    keep 0
+    rm cold/a/10-11.archive
+    back_up_both 9
+    assert_kept
+}
+
+@test "while archives are away, only the last tar file that has them is kept, and it stays" {
+    back_up_tar 0
+    cp bk.tar complete
+    mv cold away
+    for _ in 1 2 3; do
+        events 1 other | esdb-append -q
+        back_up_tar 9
+    done
+    mv away cold
+    back_up_tar 0
+    assert_kept bk.tar.kept-1
+    cmp complete bk.tar.kept-1
+}
+
+@test "the archives of a stream with a long name count when a tar file is replaced" {
+    local name
+    name=$(printf 'b%.0s' {1..120})
+    events 3 "$name" | esdb-append -q
+    esdb-scavenge -q --no-require-snapshot --keep 1 --archive="$PWD/cold" "$name"
+    back_up_tar 0
+    mv cold/a away
+    back_up_tar 9
+    rm bk.tar.kept-1
+    back_up_tar 9
+    assert_kept
+    rm -r cold/b*
+    back_up_tar 9
+    assert_kept bk.tar.kept-1
+}
+
+@test "an earlier backup is kept if its log shows one of the lacking events" {
+    keep 1
+    back_up_both 0
+    add e10 e11
+    keep 1
+    rm cold/a/9-10.archive
+    back_up_both 9
+    assert_kept bk.kept-1 bk.tar.kept-1
+    tar -xf bk.tar.kept-1 --one-top-level=unpacked
+    esdb-backup -q restore unpacked/bk new
+    assert_events new e{0..9}
+}
+
+@test "an earlier backup is kept once compaction has left it with the only copy of hidden events" {
+    events 3 b | esdb-append -q
+    esdb-scavenge -q --no-require-snapshot --keep 1 --archive="$PWD/cold" b
+    rm -r cold/b
+    back_up_both 9
+    back_up_both 9
+    assert_kept
+    seal_and_compact
+    back_up_both 9
+    assert_kept bk.kept-1 bk.tar.kept-1
+}
+
+@test "an earlier backup that is too damaged to search is kept" {
+    keep 0
+    esdb-backup -q --with-archive --copy bk
+    back_up_tar 0
+    add e10 e11
+    keep 0
+    rm cold/a/10-11.archive
+    chmod u+w bk/log/*.log
+    truncate -s -8 bk/log/*.log
+    truncate -s 500 bk.tar
+    back_up_both 9
+    assert_kept bk.kept-1 bk.tar.kept-1
+}
+
 @test "a check of the backup names an outside directory only if the backup needs it" {
     esdb-backup -q bk
     run -0 esdb-backup -q --verify bk
