@@ -43,6 +43,16 @@ int es_cursor_next_unquoted(esdb_cursor *c, struct esdb_event *out, struct esdb_
 int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_position, int64_t *version,
                              struct esdb_error *err);
 
+/* Compaction removes the oldest versions of a stream first, but segments from before and after it can meet in one log, as on a
+ * node that was away. The versions then have a gap between two segments, and all before it was removed elsewhere.
+ *
+ * Finds the first version after the stream's last gap; 0: it has none. ESDB_ECORRUPT: the gap may be due to damage. */
+int es_stream_after_gap(esdb *db, struct esdb_text stream_id, uint64_t *version, struct esdb_error *err);
+
+/* Finds the version that follows the stream's events in the sealed segment that has `version`; UINT64_MAX: none has it. */
+int es_stream_after_segment(esdb *db, struct esdb_text stream_id, uint64_t version, uint64_t *out,
+                            struct esdb_error *err);
+
 /* What the log contains about an event, hidden or not. */
 struct es_event_trace {
     uint64_t position, epoch_us;

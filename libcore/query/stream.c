@@ -210,6 +210,53 @@ int es_stream_version_before(esdb *db, struct esdb_text stream_id, uint64_t end_
     return rc;
 }
 
+/* The directory does not know the active segment. Leaves that place out if the stream has no event there. */
+static int complete_places(struct whereabouts *w, struct esdb_error *err) {
+    struct es_view v;
+    struct es_view_stream s;
+    struct fmt_event first;
+    uint64_t position;
+    int rc = open_place(w, w->count - 1, &v, &s, err);
+    if (rc == 0)
+        rc = nth_event(&v, &s, 0, &first, &position, err);
+    if (rc == 0)
+        w->place[w->count - 1].first_version = first.version;
+    if (rc == ESDB_ENOTFOUND)
+        w->count--;
+    return rc == ESDB_ENOTFOUND ? 0 : rc;
+}
+
+int es_stream_after_gap(esdb *db, struct esdb_text stream_id, uint64_t *version, struct esdb_error *err) {
+    struct whereabouts w = {.db = db, .stream = stream_id};
+    uint64_t after_gap = 0;
+    int rc = find_places(&w, UINT64_MAX, err);
+    if (rc == 0 && w.count > 1)
+        rc = complete_places(&w, err);
+    for (size_t i = 1; rc == 0 && i < w.count; i++)
+        if (w.place[i].first_version > w.place[i - 1].first_version + w.place[i - 1].count)
+            after_gap = w.place[i].first_version;
+    if (rc == 0 && after_gap > 0)
+        rc = is_whole(&w, err);
+    if (rc == 0)
+        *version = after_gap;
+    free(w.place);
+    return rc;
+}
+
+int es_stream_after_segment(esdb *db, struct esdb_text stream_id, uint64_t version, uint64_t *out,
+                            struct esdb_error *err) {
+    struct whereabouts w = {.db = db, .stream = stream_id};
+    const int rc = find_places(&w, UINT64_MAX, err);
+    if (rc < 0)
+        return rc;
+    *out = UINT64_MAX;
+    for (const struct es_place *p = w.place; p < w.place + w.count; p++)
+        if (p->first_version <= version && version - p->first_version < p->count)
+            *out = p->first_version + p->count;
+    free(w.place);
+    return 0;
+}
+
 int es_stream_trace(esdb *db, struct esdb_text stream_id, uint64_t version, struct es_event_trace *out,
                     struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};

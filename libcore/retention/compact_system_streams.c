@@ -202,31 +202,38 @@ static int keep_aggregate(esdb *db, struct esdb_text stream, struct esdb_text re
     return rc;
 }
 
-/* Only the last version is kept, because the name can be used again, and others may expect that version. */
+/* Only the last version is kept, because the name can be used again, and others may expect that version. An outcome
+ * is not emptied: a node that was away may have all the records before it, and would take the event for still parked. */
 static int without_owner(struct es_superseded *s, esdb *db, const struct fmt_system_stream *row,
                          struct esdb_text stream, uint64_t end_position, uint64_t *before, struct esdb_error *err) {
+    struct esdb_event e;
+    esdb_cursor *c;
     int64_t last;
     int rc = es_stream_version_before(db, stream, end_position, &last, err);
     if (rc < 0 || last < 0)
         return rc;
+    rc = es_stored_event(db, stream, (uint64_t)last, &c, &e, err);
+    if (rc == 0) {
+        s->empties_last = row->flags & FMT_HOLDS_COPIES && !es_parked_is_outcome(e.event_type);
+        esdb_cursor_close(c);
+    }
     *before = (uint64_t)last;
-    s->empties_last = row->flags & FMT_HOLDS_COPIES;
-    return 0;
+    return rc == ESDB_END ? 0 : rc;
 }
 
-static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position, uint64_t *before,
-                struct esdb_error *err) {
-    const struct fmt_system_stream *row = fmt_system_stream_of(stream);
-    bool is_gone = false;
+/* Raises *before above the last gap. What precedes that has been removed elsewhere, for a reason that may be gone. */
+static int pass_gap(esdb *db, struct esdb_text stream, uint64_t *before, struct esdb_error *err) {
+    uint64_t after_gap;
+    const int rc = es_stream_after_gap(db, stream, &after_gap, err);
+    if (rc == 0)
+        *before = MAX(*before, after_gap);
+    return rc;
+}
+
+/* Sets *before by what the row keeps of a stream whose owner exists. */
+static int by_row(struct es_superseded *s, esdb *db, const struct fmt_system_stream *row, struct esdb_text stream,
+                  uint64_t end_position, uint64_t *before, struct esdb_error *err) {
     int rc = 0;
-    if (!row || row->keeps == FMT_KEEPS_ALL || end_position == 0)
-        return 0;
-    if (fmt_is_kept_by_policy(row) || row->flags & FMT_HOLDS_COPIES) /* of others, no more is kept anyway */
-        rc = is_owner_gone(db, row, stream, end_position, &is_gone, err);
-    if (rc < 0)
-        return rc;
-    if (is_gone)
-        return without_owner(s, db, row, stream, end_position, before, err);
     if (fmt_is_kept_by_newest(row))
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
     if (!s->policies) {
@@ -244,6 +251,23 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
         rc = keep_aggregate(db, fmt_system_stream_owner(row, stream), stream, end_position, before, err);
     return rc;
+}
+
+static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position, uint64_t *before,
+                struct esdb_error *err) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(stream);
+    bool is_gone = false;
+    if (!row || row->keeps == FMT_KEEPS_ALL || end_position == 0)
+        return 0;
+    if (!fmt_is_kept_by_policy(row) && !(row->flags & FMT_HOLDS_COPIES)) /* neither owner nor gap would change that */
+        return by_row(s, db, row, stream, end_position, before, err);
+    int rc = is_owner_gone(db, row, stream, end_position, &is_gone, err);
+    if (rc < 0)
+        return rc;
+    if (is_gone)
+        return without_owner(s, db, row, stream, end_position, before, err);
+    rc = by_row(s, db, row, stream, end_position, before, err);
+    return rc < 0 ? rc : pass_gap(db, stream, before, err);
 }
 
 int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,

@@ -29,7 +29,7 @@ static int begin_walk(struct es_snapshot_walk *w, esdb *db, struct esdb_text str
                       struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     uint64_t end = as_of < UINT64_MAX ? as_of + 1 : UINT64_MAX;
-    *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1};
+    *w = (struct es_snapshot_walk){.db = db, .stream = stream, .stream_version = -1, .after_gap = UINT64_MAX};
     int rc = es_snapshot_check_name(stream, err);
     if (rc == 0)
         rc = es_tombstones_of(db, stream, end, &w->tombstones, err);
@@ -39,6 +39,7 @@ static int begin_walk(struct es_snapshot_walk *w, esdb *db, struct esdb_text str
     struct esdb_query q = es_stream_query(&name, ESDB_REVERSE | ESDB_WITH_SYSTEM | flags);
     q.as_of = as_of;
     rc = es_stream_version_before(db, name, end, &w->stream_version, err);
+    w->read_from = (uint64_t)(w->stream_version + 1);
     if (rc == 0)
         rc = esdb_cursor_open(db, &q, &w->cursor, err);
     return rc;
@@ -82,10 +83,22 @@ static bool is_deleted(const struct es_snapshot_walk *w, uint64_t version, uint6
     return false;
 }
 
+/* The cursor also skips versions that are emptied or stale, so only the index can tell of a gap. */
+static int next_record(struct es_snapshot_walk *w, struct esdb_event *e, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    int rc = esdb_cursor_next(w->cursor, e, err);
+    if (rc != 0)
+        return rc;
+    if (w->after_gap == UINT64_MAX && e->version + 1 < w->read_from)
+        rc = es_stream_after_gap(w->db, fmt_name_join(room, FMT_SNAPSHOT_PREFIX, w->stream), &w->after_gap, err);
+    w->read_from = e->version;
+    return rc == 0 && w->after_gap != UINT64_MAX && e->version < w->after_gap ? ESDB_END : rc;
+}
+
 int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, struct fmt_snapshot *s,
                           struct esdb_error *err) {
     int rc;
-    while ((rc = esdb_cursor_next(w->cursor, e, err)) == 0) {
+    while ((rc = next_record(w, e, err)) == 0) {
         if (!decode(e, s))
             continue;
         if (!w->begun) {

@@ -7,7 +7,7 @@
 #include "libcore/index/tombstones.h"
 
 /* Iterates over the valid snapshots of a stream as of a position, most recently saved first. If two have
- * the same version, the first one returned wins. */
+ * the same version, the first one returned wins. It ends at a gap in the records, since that may have held deletions. */
 struct es_snapshot_walk {
     esdb *db;
     struct esdb_text stream; /* borrowed */
@@ -15,6 +15,8 @@ struct es_snapshot_walk {
     struct es_stream_tombstones tombstones;
     struct es_buffer deleted; /* ranges, struct es_snapshot_range */
     int64_t stream_version;   /* of the newest event in "$snapshot:STREAM"; -1: none */
+    uint64_t read_from;       /* of the last event that was read; at first stream_version + 1 */
+    uint64_t after_gap;       /* as from es_stream_after_gap(); UINT64_MAX: not needed yet */
     bool begun;
     bool has_latest; /* the highest version that counts, as the newest event says. Known after the first step */
     uint64_t latest;

@@ -217,14 +217,28 @@ static int pass_gap(esdb *db, struct esdb_text stream, uint64_t version, struct 
     return 0;
 }
 
+/* The same for a gap that is in the log itself, which a reader misses if the records after it are emptied. */
+static int begin_after_gap(esdb *db, struct esdb_text stream, struct es_buffer *list, uint64_t *next,
+                           struct esdb_error *err) {
+    uint64_t after_gap;
+    const int rc = es_stream_after_gap(db, stream, &after_gap, err);
+    if (rc == 0 && after_gap > *next) {
+        list->len = 0;
+        *next = after_gap;
+    }
+    return rc;
+}
+
 /* Applies the records from version *next on that are before position `end`, and advances *next. Erased events are not added. */
 static int load(esdb *db, struct esdb_text stream, uint64_t end, struct es_buffer *list, uint64_t *next,
                 struct esdb_error *err) {
     struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     esdb_cursor *cursor;
     struct esdb_event e;
+    int rc = begin_after_gap(db, stream, list, next, err);
     q.from_version = *next;
-    int rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
+    if (rc == 0)
+        rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
     while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, err)) == 0 && e.position < end) {
@@ -298,6 +312,13 @@ int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struc
 int esdb_parked_list(esdb *db, struct esdb_text name, struct esdb_parked_entry **list, size_t *count,
                      struct esdb_error *err) {
     return esdb_parked_list_before(db, name, UINT64_MAX, list, count, err);
+}
+
+bool es_parked_is_outcome(struct esdb_text event_type) {
+    for (size_t i = 0; i < sizeof outcome_types / sizeof *outcome_types; i++)
+        if (outcome_types[i] && fmt_text_is(event_type, outcome_types[i]))
+            return true;
+    return false;
 }
 
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err) {

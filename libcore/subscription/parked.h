@@ -23,6 +23,9 @@ int es_parked_next_version(esdb *db, struct esdb_text name, uint64_t *out, struc
  * since they were parked. */
 int es_parked_count_undecided(const esdb_subscription *s, size_t *out, struct esdb_error *err);
 
+/* Returns whether a record of this type says what became of a parked event. It holds nothing of that event but its position. */
+bool es_parked_is_outcome(struct esdb_text event_type);
+
 /* Sets *out if a parked event was delivered or dropped at or after the position. */
 int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
 

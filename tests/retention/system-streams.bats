@@ -301,7 +301,8 @@ bytes_of_log() {
     esdb-scavenge -q
     run -1 grep -rq of-gone store/log
     assert_equal "$(esdb-read '$parked:*' '$fold:*' --jq .stream_id -R | LC_ALL=C sort | uniq -c | xargs)" \
-        '1 $fold:total-stays 3 $parked:$link:stays 2 $parked:stays'
+        '1 $fold:total-stays 3 $parked:$link:stays 1 $parked:gone 2 $parked:stays'
+    assert_equal "$(esdb-read '$parked:gone' --jq .event_type -R)" '$parked-dropped'
     sound
     assert_equal "$(esdb-fold --name total-gone a --reduce '"again"')" '"again"'
     esdb-link create gone a --jq 'error("again")'
