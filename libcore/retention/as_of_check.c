@@ -94,10 +94,10 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     return rc;
 }
 
-/* Returns the first version >= `first` that was not erased at as_of. */
-static uint64_t not_erased(const struct past *p, struct esdb_text stream, uint64_t first) {
+/* Returns the first version >= `first` that is not erased. */
+static uint64_t not_erased(const struct es_tombstones *tombstones, struct esdb_text stream, uint64_t first) {
     size_t count;
-    const struct es_version_range *r = es_tombstones_ranges(p->then, stream, &count);
+    const struct es_version_range *r = es_tombstones_ranges(tombstones, stream, &count);
     for (size_t i = 0; i < count; i++)
         if (first >= r[i].from && first <= r[i].to)
             first = r[i].to + 1;
@@ -111,9 +111,31 @@ static bool is_archived(const struct past *p, struct esdb_text stream, uint64_t 
         const struct es_listed_archive *a = &p->archived.archives[i];
         if (fmt_text_equal(a->stream, stream) && a->from <= from && a->to >= from &&
             !es_archive_is_foreign(a->location, es_listed_archive_key(a, key)))
-            from = not_erased(p, stream, a->to + 1);
+            from = not_erased(p->then, stream, a->to + 1);
     }
     return from >= before;
+}
+
+/* Clears *there if compaction has removed a version from *first on that is below `before`, and makes that *first. Each segment
+ * loses the lowest versions of a stream first, but an older segment may have been compacted less than a newer one. */
+static int find_removed(const struct past *p, struct esdb_text stream, uint64_t *first, uint64_t before, bool *there,
+                        struct esdb_error *err) {
+    int rc = is_there(p, stream, *first, there, err);
+    while (rc == 0 && *there) {
+        uint64_t next;
+        bool is_later = false;
+        rc = es_stream_after_segment(p->db, stream, *first, &next, err);
+        if (rc == 0 && next < before)
+            rc = came_later(p, stream, next - 1, &is_later, err);
+        if (rc < 0)
+            return rc == ESDB_ECORRUPT ? 0 : rc;
+        next = not_erased(p->now, stream, next);
+        if (is_later || next >= before || next > p->q->to_version)
+            return 0;
+        *first = next;
+        rc = is_there(p, stream, next, there, err);
+    }
+    return rc;
 }
 
 /* Sets *out if events of one stream that were visible at as_of are known to be missing now. */
@@ -125,11 +147,11 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
     es_tombstones_find(p->now, stream, &now);
     if (then.closed || (now.closed && p->but_erased))
         return 0;
-    uint64_t first = not_erased(p, stream, MAX(then.first_version, first_needed(p, stream)));
+    uint64_t first = not_erased(p->then, stream, MAX(then.first_version, first_needed(p, stream)));
     if (first > p->q->to_version)
         return 0;
     if (now.closed || now.truncated_before > first)
-        rc = is_there(p, stream, first, &there, err);
+        rc = find_removed(p, stream, &first, now.truncated_before, &there, err);
     if (rc == 0 && !there)
         rc = came_later(p, stream, first, &there, err);
     if (rc == 0 && !now.closed && !there) {

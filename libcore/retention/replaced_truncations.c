@@ -50,7 +50,8 @@ static int find_beginning(void *context, const struct esdb_event *e) {
     return wanted->is_recorded ? ESDB_END : 0;
 }
 
-/* Compaction removes the oldest records first. So if one from before the cut begins where the summary does, none is missing. */
+/* Compaction removes the oldest records first. So if one from before the cut begins where the summary does, none is
+ * missing, unless the records have a gap. */
 int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summary, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, summary->stream);
@@ -58,7 +59,9 @@ int es_truncations_restate(esdb *db, uint64_t end, const struct es_removal *summ
     struct beginning first = {.version = summary->first_version};
     struct es_stream_tombstones now;
     q.to_position = end - 1;
-    int rc = es_each_event(db, &q, find_beginning, &first, err);
+    int rc = es_stream_after_gap(db, meta, &q.from_version, err);
+    if (rc == 0)
+        rc = es_each_event(db, &q, find_beginning, &first, err);
     if (rc < 0 || first.is_recorded)
         return rc < 0 ? rc : 0;
     rc = es_tombstones_of(db, summary->stream, UINT64_MAX, &now, err);
