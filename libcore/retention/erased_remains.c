@@ -1,5 +1,6 @@
 #include "libcore/retention/erased_remains.h"
 
+#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erased_event.h"
 
@@ -33,6 +34,36 @@ int es_stream_has_erased_data(esdb *db, const struct es_tombstones *tombstones, 
     return rc;
 }
 
+struct search {
+    const struct es_tombstones *tombstones;
+    void (*fn)(void *context, struct esdb_text stream);
+    void *context;
+};
+
+static int tell_if_forgotten(void *context, const struct es_directory_stream *stream) {
+    const struct search *s = context;
+    if (es_tombstones_is_forgotten(s->tombstones, stream->stream_id) &&
+        !es_tombstones_knows(s->tombstones, stream->stream_id))
+        s->fn(s->context, stream->stream_id);
+    return 0;
+}
+
+int es_each_forgotten_remainder(esdb *db, const struct es_tombstones *tombstones,
+                                void (*fn)(void *context, struct esdb_text stream), void *context,
+                                struct esdb_error *err) {
+    struct search s = {tombstones, fn, context};
+    struct es_horizon visible;
+    if (!tombstones->any_forgotten)
+        return 0;
+    const int rc = es_horizon(db, &visible, err);
+    return rc < 0 ? rc : es_each_sealed_stream(db, visible.segment, FMT_TEXT(""), tell_if_forgotten, &s, err);
+}
+
+static void note_remainder(void *out, struct esdb_text stream) {
+    (void)stream;
+    *(bool *)out = true;
+}
+
 int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err) {
     struct es_tombstones *tombstones;
     uint64_t end_position;
@@ -47,6 +78,8 @@ int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err) {
         if (tombstones->slot[i].name_len > 0)
             rc = es_stream_has_erased_data(db, tombstones, es_tombstones_name(tombstones, &tombstones->slot[i]), out,
                                            err);
+    if (rc == 0 && !*out)
+        rc = es_each_forgotten_remainder(db, tombstones, note_remainder, out, err);
     es_tombstones_close(tombstones);
     return rc;
 }

@@ -25,24 +25,27 @@ struct survey {
 
 /* ---- the log ---- */
 
+static void report_in_log(void *survey, struct esdb_text stream) {
+    const struct survey *s = survey;
+    char name[FMT_NAME_ROOM];
+    s->fn(s->context, ES_UNFINISHED_LOG, fmt_name_join(name, "", stream).at);
+}
+
 /* The name of a permanently deleted stream is the last thing that compaction removes. */
-static int survey_log(const struct survey *s, struct esdb_error *err) {
+static int survey_log(struct survey *s, struct esdb_error *err) {
     for (size_t i = 0; i < s->tombstones->slots; i++) {
         const struct es_tombstones_entry *e = &s->tombstones->slot[i];
         const struct esdb_text stream = es_tombstones_name(s->tombstones, e);
-        char name[FMT_NAME_ROOM];
         if (e->name_len == 0 || fmt_is_system(stream))
             continue;
         bool remains = e->first_version == UINT64_MAX;
         int rc = remains ? 0 : es_stream_has_erased_data(s->db, s->tombstones, stream, &remains, err);
         if (rc < 0)
             return rc;
-        if (!remains)
-            continue;
-        snprintf(name, sizeof name, "%.*s", (int)stream.len, stream.at);
-        s->fn(s->context, ES_UNFINISHED_LOG, name);
+        if (remains)
+            report_in_log(s, stream);
     }
-    return 0;
+    return es_each_forgotten_remainder(s->db, s->tombstones, report_in_log, s, err);
 }
 
 /* ---- archives ---- */
