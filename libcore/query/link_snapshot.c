@@ -9,6 +9,7 @@
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/query/forgotten_streams.h"
 #include "libcore/query/one_event.h"
 
 #define LINKS_MAX 64u /* that one walk follows; deleted links can form a cycle */
@@ -127,6 +128,7 @@ struct check {
     uint64_t saved_us; /* nor are newer events */
     bool is_snapshot;
     struct es_stream_filter streams; /* of one selector */
+    struct es_forgotten_streams forgotten;
     bool is_erased;
 };
 
@@ -135,10 +137,12 @@ static int check_erasure(void *context, const struct esdb_event *e) {
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_erased_event erased; /* of a permanent deletion: time 0 */
     (void)es_erased_event_read(e, &erased);
-    if (fmt_is_system(stream)) /* only a hash is left: compaction has blanked all saved states of that stream */
-        c->is_erased = !c->is_snapshot;
-    else
+    if (!fmt_is_system(stream))
         c->is_erased = erased.epoch_us <= c->saved_us && es_stream_filter_wants(&c->streams, stream);
+    else if (c->is_snapshot)
+        return e->epoch_us < c->saved_us ? 0 : es_forgotten_streams_add(&c->forgotten, e, c->position);
+    else /* only a hash is left, which may be that of any stream */
+        c->is_erased = true;
     return c->is_erased ? ESDB_END : 0;
 }
 
@@ -151,6 +155,9 @@ static int check_selector(esdb *db, struct check *c, struct esdb_text json, stru
     rc = es_stream_filter_init(&c->streams, esdb_selector_query(selector), err);
     if (rc == 0) {
         rc = es_each_event(db, &erasures, check_erasure, c, err);
+        if (rc == 0 && !c->is_erased)
+            rc = es_forgotten_streams_selected(&c->forgotten, db, &c->streams, &c->is_erased, err);
+        es_forgotten_streams_release(&c->forgotten);
         es_stream_filter_release(&c->streams);
     }
     esdb_selector_close(selector);

@@ -9,6 +9,7 @@
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/query/forgotten_streams.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/selected_tombstones.h"
 
@@ -98,6 +99,7 @@ struct check {
     esdb *db;
     const struct es_projection *p;
     struct es_stream_filter streams;
+    struct es_forgotten_streams forgotten;
     enum es_stale found;
     struct esdb_error *err;
 };
@@ -116,16 +118,27 @@ bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct e
     return es_stream_trace(db, stream, version, &trace, NULL) != 0 || trace.position < p->position;
 }
 
-static void check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
+static int check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
     struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
-    if (fmt_is_system(stream)) { /* only a hash is left: compaction has blanked all saved states of that stream */
-        if (c->p->is_unsaved)
-            note(c, ES_STALE_BY_ERASURE);
-        return;
-    }
+    const bool is_hash = fmt_is_system(stream);
+    if (is_hash && !c->p->is_unsaved)
+        return es_forgotten_streams_add(&c->forgotten, e, c->p->position);
     (void)es_erased_event_read(e, &erased);
-    if (es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version))
+    if (!is_hash && !es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version))
+        return 0;
+    note(c, ES_STALE_BY_ERASURE);
+    return ESDB_END;
+}
+
+static int check_forgotten(struct check *c, struct esdb_error *err) {
+    const struct es_sources *sources = &c->p->sources;
+    bool is_erased = sources->is_any;
+    for (size_t at = 0; !is_erased && at < sources->names.len;)
+        is_erased = es_forgotten_streams_include(&c->forgotten, next_source(sources, &at));
+    const int rc = is_erased ? 0 : es_forgotten_streams_selected(&c->forgotten, c->db, &c->streams, &is_erased, err);
+    if (is_erased)
         note(c, ES_STALE_BY_ERASURE);
+    return rc;
 }
 
 /* Finds out whether events have come back that were deleted when the store ended at `position`. */
@@ -145,10 +158,8 @@ static int check_record(void *context, const struct esdb_event *e) {
     struct check *c = context;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     if (fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_ERASED)) ||
-        fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED))) {
-        check_erasure(c, stream, e);
-        return c->found == ES_STALE_BY_ERASURE ? ESDB_END : 0;
-    }
+        fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED)))
+        return check_erasure(c, stream, e);
     if (c->found >= ES_STALE_BY_UNDELETION || !es_stream_filter_wants(&c->streams, stream))
         return 0;
     int rc = check_undeletion(c, stream, c->p->position, c->err);
@@ -173,6 +184,9 @@ int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *
     if (rc < 0)
         return rc;
     rc = check_records(&c, err);
+    if (rc == 0 && c.found != ES_STALE_BY_ERASURE && c.forgotten.hashes.len > 0)
+        rc = check_forgotten(&c, err);
+    es_forgotten_streams_release(&c.forgotten);
     es_stream_filter_release(&c.streams);
     if (rc == 0)
         *out = c.found;

@@ -29,6 +29,7 @@
 #include "libcore/index/sealed_index.h"
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/one_event.h"
 #include "libcore/replica/merged_copy.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/store/set_aside.h"
@@ -47,6 +48,13 @@ int es_heal_open_copy(const esdb *db, struct esdb_error *err) {
 
 /* ---- this node's erasures ---- */
 
+/* The reason for emptying a copy may be gone with the name of a permanently deleted stream, so the damaged segment is asked too. */
+static bool was_emptied(esdb *db, const struct fmt_event *e) {
+    struct es_event_trace own;
+    return es_copies_are_in(e->stream_id) && es_stream_trace(db, e->stream_id, e->version, &own, NULL) == 0 &&
+           own.checksum == 0;
+}
+
 /* A look-up that fails leaves the event in place, and c->problem set. */
 static int erasure_of(struct es_compaction *c, const struct fmt_event *e) {
     bool is_stale = false;
@@ -59,6 +67,8 @@ static int erasure_of(struct es_compaction *c, const struct fmt_event *e) {
         return es_tombstones_is_forgotten(c->tombstones, stream) ? ES_REMOVE : ES_KEEP;
     }
     if (es_tombstones_erased(c->tombstones, e->stream_id, e->version))
+        return ES_BLANK;
+    if (c->tombstones->any_forgotten && was_emptied(c->db, e))
         return ES_BLANK;
     if (fmt_is_system(e->stream_id) && es_copy_is_stale(&c->copies, e, &is_stale, &c->problem) < 0)
         return ES_KEEP;
