@@ -2,7 +2,8 @@
  * "$meta:$closed:HASH" is on record.
  *
  * Compaction empties such states before it removes the tombstone with the name. But a node that was away has its old states
- * and never gets that tombstone. It still has the name, in the old events of the stream, so the hash is compared with these. */
+ * and never gets that tombstone. It still has the name, in the old events of the stream, so the hash is compared with these.
+ * If the log has lost them too, a state whose selector matches the name only by a pattern cannot be recognized. */
 #ifndef ES_QUERY_FORGOTTEN_STREAMS_H
 #define ES_QUERY_FORGOTTEN_STREAMS_H
 

@@ -296,7 +296,7 @@ static int each(struct es_compaction *c, const uint64_t *names, size_t count, st
 static int forget_closed(struct es_compaction *c, const uint64_t *names, size_t count, struct esdb_error *err) {
     size_t forgotten = 0;
     int rc = c->out->left == 0 ? es_closed_names_forget(c->db, c->tombstones, &forgotten, err) : 0;
-    if (rc == 0 && forgotten > 0) {
+    if (rc == 0 && c->out->left == 0 && (forgotten > 0 || c->has_kept_names)) {
         c->forgets = true;
         c->out->forgotten = forgotten;
         rc = each(c, names, count, err);

@@ -1,6 +1,7 @@
 #include "libcore/retention/compact_choice.h"
 
 #include "format/system_streams.h"
+#include "libcore/stream/closed_notes.h"
 
 #define ROLL_SIZE_MIN (64u << 10) /* close the active segment for truncated events only from this size on, */
 #define ROLL_SHARE 4u             /* and only if at least 1/ROLL_SHARE of its events can go */
@@ -59,13 +60,30 @@ int es_closed_stream_fate(struct es_compaction *c, struct esdb_text stream, uint
     return version < first_late ? ES_REMOVE : ES_KEEP;
 }
 
+/* Without the tombstone that closed the stream, only its name shows which saved states hold its events (query/forgotten_streams.h).
+ * So its newest event stays, emptied, until the final pass. */
+static int closed_fate(struct es_compaction *c, const struct fmt_event *e) {
+    uint64_t closed_at;
+    bool newest = false;
+    int rc = es_closed_stream_fate(c, e->stream_id, e->version, &c->problem);
+    if (rc != ES_REMOVE || c->forgets || !es_tombstones_is_forgotten(c->tombstones, e->stream_id))
+        return rc;
+    rc = is_newest(c, e->stream_id, e->version, &newest, &c->problem);
+    if (rc == 0 && newest)
+        rc = es_closed_position(c->db, e->stream_id, &closed_at, &c->problem);
+    if (rc != ESDB_END)
+        return rc < 0 ? rc : ES_REMOVE;
+    c->has_kept_names = true;
+    return ES_BLANK;
+}
+
 /* Removes only what cannot become visible again: a deleted stream can be undeleted. */
 int es_compaction_fate(struct es_compaction *c, const struct fmt_event *e) {
     struct es_stream_tombstones tombstones;
     bool newest = false;
     es_tombstones_find(c->tombstones, e->stream_id, &tombstones);
     if (tombstones.closed)
-        return es_closed_stream_fate(c, e->stream_id, e->version, &c->problem);
+        return closed_fate(c, e);
     if (goes_with_closed(c, e->stream_id))
         return ES_REMOVE;
     if (fmt_is_system(e->stream_id) && e->version >= tombstones.truncated_before)

@@ -27,6 +27,7 @@ struct es_compaction {
     enum es_rewrite_form form;
     const struct esdb_codec *codec; /* for ES_COMPRESSED; NULL: that of the segment, or else zstd */
     bool forgets;                   /* final pass: also remove the $meta: streams of permanently deleted streams */
+    bool has_kept_names;            /* of such streams, in emptied events, which that pass removes as well */
     /* Decides instead of es_compaction_fate, and then no ids are recorded. clock_us: of the frame. May be NULL. */
     int (*fate)(struct es_compaction *c, const struct fmt_event *e, uint64_t clock_us);
     /* Called when a rewritten segment is complete, before it replaces the old one. Returns 0 or -errno. May be NULL. */
