@@ -100,9 +100,11 @@ def check_files(nodes: Nodes, model: Model) -> None:
     """Needs logs that are compacted, and not compressed. Finding every visible event shows that the search works."""
     for node in nodes.all:
         nodes.ask(node, 'verify', '-q')
-        found = {secret.decode(): path.name for path in pathlib.Path(nodes.work, node.name, 'log').glob('*.log')
-                 for secret in re.findall(rb'secret-e\d+-', path.read_bytes())}
+        found = {text.decode(): path.name for path in pathlib.Path(nodes.work, node.name, 'log').glob('*.log')
+                 for text in re.findall(rb'secret-e\d+-|(?:order|user)-\d\d', path.read_bytes())}
         if left := [f'{e.id} of {e.stream.name} in {found[e.secret]}' for e in model.events if e.is_destroyed and e.secret in found]:
             raise Fault(f'the log of {node.name} holds erased or permanently deleted data: {left[:8]}')
+        if left := [f'{s.name} in {found[s.name]}' for s in model.streams.values() if s.is_closed and s.name in found]:
+            raise Fault(f'the log of {node.name} holds the names of permanently deleted streams: {left}')
         if missing := [e.id for e in model.shown() if e.secret not in found]:
             raise Fault(f'the log of {node.name} lacks the data of {missing[:8]}')
