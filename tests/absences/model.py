@@ -105,12 +105,12 @@ class Model:
         return self.policies[max(patterns, key=lambda pattern: len(pattern.rstrip('*')))] if patterns else Policy()
 
     def needed(self) -> list[Event]:
-        """The events that subscriptions and links keep from being scavenged."""
+        """The events that subscriptions and links keep from being scavenged. A parked event counts even if it is hidden."""
         readers = [*self.subscriptions.values(), *self.links.values()]
         return [e for reader in readers for e in self.waiting(reader)] + [e for s in self.subscriptions.values() for e in s.parked]
 
     def expire(self, stream: Stream, before: int, needed: list[Event]) -> None:
-        before = min([before, *(e.version for e in needed if e.stream is stream and e.is_shown)])
+        before = min([before, *(e.version for e in needed if e.stream is stream and not e.is_erased)])
         if stream.exists and before > stream.first:
             stream.truncated = before
 
