@@ -197,8 +197,9 @@ class Steps:
             link = self.model.links['copies'] = Link(self.random.choice(PATTERNS))
             self.change('link', 'create', 'copies', link.pattern, '--jq', '{data}', statuses=(0, INCOMPLETE))
         self.change('link', 'run', '--once', '--lease', '1h', statuses=(0, INCOMPLETE))
-        link.copies += self.model.waiting(link)
-        link.checkpoint = self.end()
+        due = self.model.waiting(link)
+        link.copies += due
+        self.advance('link', 'copies', link, due)
 
     def project(self) -> None:
         """The state holds the data of all its events. A subscription of the same name records the progress."""
@@ -208,10 +209,15 @@ class Steps:
         pattern = self.some_stream().name.split('-')[0] + '-*'
         output = self.change('fold', '--name', PROJECTION, '--change', pattern).stdout
         compare('the state of the projection', json.loads(output or '{}'), {e.id: e.secret for e in self.model.shown(pattern)})
-        self.model.subscriptions[PROJECTION] = Subscription(pattern, self.end())
+        self.model.subscriptions[PROJECTION] = Subscription(pattern, self.model.events[-1].position + 1)
 
-    def end(self) -> int:
-        return self.model.events[-1].position + 1 if self.model.events else 0
+    def advance(self, tool: str, name: str, reader: Subscription | Link, processed: list[Event]) -> None:
+        """A reader may save its checkpoint anywhere between the last event that it has processed and the next that waits."""
+        remaining = self.model.waiting(reader)[len(processed):]
+        earliest = processed[-1].position + 1 if processed else reader.checkpoint
+        reader.checkpoint = json.loads(self.nodes.ask(self.nodes.leader, tool, 'info', '--json', name).stdout)['checkpoint']
+        if reader.checkpoint < earliest or self.model.waiting(reader) != remaining:
+            raise Fault(f'{name} has the checkpoint {reader.checkpoint} after it has processed {[e.position for e in processed]}')
 
     # ---- subscriptions ----
 
@@ -229,7 +235,7 @@ class Steps:
         waiting = self.model.waiting(subscription)
         output = self.change('tail', '--name', name, '--once', '--lease', '1h', '--limit', str(limit), *options, statuses=(0, INCOMPLETE, 123)).stdout
         due = waiting[:limit]
-        subscription.checkpoint = due[-1].position + 1 if len(due) == limit else self.end()
+        self.advance('sub', name, subscription, due)
         subscription.parked = [e for e in subscription.parked if e not in due]
         return due, output
 
