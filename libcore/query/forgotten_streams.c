@@ -11,14 +11,28 @@
 
 void es_forgotten_streams_release(struct es_forgotten_streams *f) {
     es_buffer_release(&f->hashes);
+    f->is_known_to_match = false;
 }
 
-int es_forgotten_streams_add(struct es_forgotten_streams *f, const struct esdb_event *record, uint64_t position) {
+static bool names_pattern(const struct esdb_event *record, const struct es_stream_filter *filter) {
+    for (size_t i = 0; filter->partitions == 0 && i < filter->stream_count; i++) {
+        const struct esdb_text pattern = {filter->streams[i].text, filter->streams[i].len};
+        char key[ES_CLOSED_KEY_ROOM];
+        uint64_t matches;
+        if (es_json_number(record->metadata, es_closed_pattern_key(pattern, key), &matches) && matches != 0)
+            return true;
+    }
+    return false;
+}
+
+int es_forgotten_streams_add(struct es_forgotten_streams *f, const struct es_stream_filter *filter,
+                             const struct esdb_event *record, uint64_t position) {
     uint64_t closed_at, hash;
     if (!es_json_number(record->metadata, ES_CLOSED_AT_KEY, &closed_at) || closed_at < position ||
         !es_subject_hash(fmt_name_after(record->stream_id, FMT_META_PREFIX), &hash))
         return 0;
     f->is_sorted = false;
+    f->is_known_to_match |= names_pattern(record, filter);
     return es_buffer_add(&f->hashes, &hash, sizeof hash);
 }
 
@@ -75,8 +89,8 @@ static int try_filter(struct search *s, esdb *db, struct esdb_error *err) {
 
 int es_forgotten_streams_selected(struct es_forgotten_streams *f, esdb *db, struct es_stream_filter *filter, bool *out,
                                   struct esdb_error *err) {
-    struct search s = {.forgotten = f, .filter = filter};
-    const int rc = f->hashes.len > 0 ? try_filter(&s, db, err) : 0;
+    struct search s = {.forgotten = f, .filter = filter, .is_found = f->is_known_to_match};
+    const int rc = !s.is_found && f->hashes.len > 0 ? try_filter(&s, db, err) : 0;
     if (rc == 0)
         *out = s.is_found;
     return rc;

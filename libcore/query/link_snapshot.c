@@ -140,7 +140,7 @@ static int check_erasure(void *context, const struct esdb_event *e) {
     if (!fmt_is_system(stream))
         c->is_erased = erased.epoch_us <= c->saved_us && es_stream_filter_wants(&c->streams, stream);
     else if (c->is_snapshot)
-        return e->epoch_us < c->saved_us ? 0 : es_forgotten_streams_add(&c->forgotten, e, c->position);
+        return e->epoch_us < c->saved_us ? 0 : es_forgotten_streams_add(&c->forgotten, &c->streams, e, c->position);
     else /* only a hash is left, which may be that of any stream */
         c->is_erased = true;
     return c->is_erased ? ESDB_END : 0;

@@ -122,7 +122,7 @@ static int check_erasure(struct check *c, struct esdb_text stream, const struct 
     struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
     const bool is_hash = fmt_is_system(stream);
     if (is_hash && !c->p->is_unsaved)
-        return es_forgotten_streams_add(&c->forgotten, e, c->p->position);
+        return es_forgotten_streams_add(&c->forgotten, &c->streams, e, c->p->position);
     (void)es_erased_event_read(e, &erased);
     if (!is_hash && !es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version))
         return 0;

@@ -21,13 +21,13 @@ static int list_closed(const struct es_tombstones *tombstones, struct es_pool *m
     return 0;
 }
 
-/* The metadata tells a reader whether it has missed a notice. */
+/* The metadata tells a reader whether it has missed a notice, or has a state that must go. */
 static int make_metadata(const struct es_holds *holds, struct esdb_text name, uint64_t closed_at,
                          struct es_pool *memory, struct esdb_text *out) {
     struct es_buffer json = {0};
     es_put_object(&json, NULL);
     es_put_number(&json, ES_CLOSED_AT_KEY, closed_at);
-    es_holds_rule_out(holds, name, &json);
+    es_holds_describe(holds, name, &json);
     es_put_end(&json);
     *out = es_buffer_text(&json);
     int rc = es_buffer_check(&json);

@@ -24,6 +24,7 @@ struct es_hold {
     bool takes_notices;              /* ESDB_WITH_ERASURES */
     size_t name_at, name_len;        /* in es_holds.text */
     size_t streams_at, stream_count; /* each: u32 length, text; in es_holds.text */
+    size_t regex_count;              /* regular expressions, which are there instead. Then it has `all` */
 };
 struct es_holds {
     struct es_buffer hold; /* struct es_hold */
@@ -42,9 +43,9 @@ uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* Warns of each subscription, projection and link whose selector spells out the name of the stream. */
 void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream);
-/* Adds the JSON members by which readers of notices can tell that the stream was none of theirs. Those that have passed
- * its deletion need them too, when they are moved back. */
-void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata);
+/* Adds the JSON members that say, without its name, who selects a stream. By them, a node that was away can tell which saved
+ * states may hold its events, and readers of notices that it was none of theirs, also after they are moved back. */
+void es_holds_describe(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata);
 
 /* ---- plans ---- */
 

@@ -8,6 +8,7 @@
 #include "format/text/json_path.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/link/link.h"
@@ -88,7 +89,7 @@ static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_te
     hold->streams_at = h->text.len;
     hold->literal = fmt_json_get(selector, "literal").len > 0;
     hold->takes_notices = fmt_json_get(selector, "erasures").len > 0;
-    hold->all = !list.at || fmt_json_get(selector, "regex").len > 0;
+    hold->all = !list.at;
     hold->with_system = fmt_json_get(selector, "system").len > 0 || (!list.at && !fmt_json_get(selector, "all").at);
     fmt_json_walk_init(&w, list);
     while (!hold->all && fmt_json_element(&w, &name)) {
@@ -97,6 +98,11 @@ static void add_streams(struct es_holds *h, struct es_hold *hold, struct esdb_te
         hold->with_system |= hold->all;
         if (!hold->all)
             add_stream(h, hold, (struct esdb_text){pattern, len});
+    }
+    if (fmt_json_get(selector, "regex").len > 0) {
+        hold->all = true;
+        hold->regex_count = hold->stream_count;
+        hold->stream_count = 0;
     }
 }
 
@@ -360,25 +366,41 @@ static void add_member_once(struct es_buffer *metadata, const char *key, uint32_
         es_buffer_printf(metadata, "%s%u", label, value);
 }
 
-static void rule_out(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream,
+/* A doubt counts as a match. */
+static bool matches_regex(struct esdb_text regex, struct esdb_text stream) {
+    struct es_stream_filter filter;
+    const struct esdb_query q = {.flags = ESDB_REGEX, .streams = &regex, .stream_count = 1};
+    if (es_stream_filter_init(&filter, &q, NULL) < 0)
+        return true;
+    const bool matches = es_stream_filter_wants(&filter, stream);
+    es_stream_filter_release(&filter);
+    return matches;
+}
+
+static void describe(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream,
                      struct es_buffer *metadata) {
     char key[ES_CLOSED_KEY_ROOM];
     size_t at = hold->streams_at;
-    if (hold->parts > 0)
+    if (hold->takes_notices && hold->parts > 0)
         add_member_once(metadata, es_closed_partition_key(hold->parts, key), esdb_partition(stream, hold->parts));
     for (size_t i = 0; !hold->literal && i < hold->stream_count; i++) {
         const struct esdb_text pattern = next_pattern(h, &at);
         const bool has_wildcard = memchr(pattern.at, '*', pattern.len) || memchr(pattern.at, '?', pattern.len);
-        if (has_wildcard && !esdb_pattern_match(pattern, stream))
-            add_member_once(metadata, es_closed_pattern_key(pattern, key), 0);
+        const bool matches = esdb_pattern_match(pattern, stream);
+        if (has_wildcard && (matches || hold->takes_notices))
+            add_member_once(metadata, es_closed_pattern_key(pattern, key), matches);
+    }
+    for (size_t i = 0; hold->parts == 0 && i < hold->regex_count; i++) {
+        const struct esdb_text regex = next_pattern(h, &at);
+        if (matches_regex(regex, stream))
+            add_member_once(metadata, es_closed_pattern_key(regex, key), 1);
     }
 }
 
-void es_holds_rule_out(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata) {
-    const struct es_hold *hold = (const struct es_hold *)(const void *)h->hold.at;
-    for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
-        if (hold[i].takes_notices)
-            rule_out(h, &hold[i], stream, metadata);
+void es_holds_describe(const struct es_holds *h, struct esdb_text stream, struct es_buffer *metadata) {
+    for (ES_EACH(es_hold, hold, h->hold))
+        if (!hold->is_parked)
+            describe(h, hold, stream, metadata);
 }
 
 static bool spells_out(const struct es_holds *h, const struct es_hold *hold, struct esdb_text stream) {

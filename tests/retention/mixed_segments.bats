@@ -199,6 +199,27 @@ states_scavenged() {
     holds states
 }
 
+@test "they also go if the log has lost the name, whether they select by a pattern or by a regular expression" {
+    new_store s --segment-size 64K
+    esdb-append -q -t T -d name=SECRET user-1
+    esdb-append -q -t T -d name=Rex pet-1
+    end_segment
+    names by-pattern 'user-*'
+    names by-regex --regex '^user-.$'
+    names pets --regex '^pet-.$'
+    end_segment
+    keep_old
+    rm old/0000000000000001.log # the only segment with the name
+    states_meanwhile
+    scavenge
+    bring_back_old
+    assert_equal "$(in_log user-1)" 0
+    assert_equal "$(in_log SECRET)" 2
+    assert_equal "$(esdb-read --system '$fold:*' --jq .stream_id -R)" '$fold:pets'
+    scavenge
+    assert_equal "$(in_log SECRET)" 0
+}
+
 @test "a purge of a backup, and the doctor, notice the events of such a stream" {
     mix states
     run -9 esdb-backup --follow --once --keep 0 target
