@@ -51,13 +51,13 @@ static bool goes_with_closed(const struct es_compaction *c, struct esdb_text nam
 }
 
 int es_closed_stream_fate(struct es_compaction *c, struct esdb_text stream, uint64_t version, struct esdb_error *err) {
-    uint64_t first_late = UINT64_MAX;
+    bool is_late = false;
     if (!es_tombstones_is_forgotten(c->tombstones, stream))
         return ES_REMOVE;
-    const int rc = es_late_streams_first(&c->late, c->db, stream, &first_late, err);
+    const int rc = es_late_streams_include(&c->late, c->db, stream, version, &is_late, err);
     if (rc < 0)
         return rc;
-    return version < first_late ? ES_REMOVE : ES_KEEP;
+    return is_late ? ES_KEEP : ES_REMOVE;
 }
 
 /* Without the tombstone that closed the stream, only its name shows which saved states hold its events (query/forgotten_streams.h).
@@ -292,6 +292,24 @@ static int active_copies(struct es_compaction *c, bool *must, struct esdb_error 
     return rc;
 }
 
+/* Has the late events in the active segment named too, and sets *must if it has any that were given up. */
+static int active_forgotten(struct es_compaction *c, bool *must, struct esdb_error *err) {
+    struct es_buffer names = {0};
+    int rc = c->tombstones->any_forgotten ? es_view_names(&c->active, FMT_TEXT(""), &names, err) : 0;
+    for (size_t at = 0; rc >= 0 && at < names.len; at += 1u + names.at[at]) {
+        const struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
+        uint64_t last;
+        if (!es_tombstones_is_forgotten(c->tombstones, name))
+            continue;
+        rc = es_stream_version(&c->active, name, &last, NULL, err);
+        if (rc == 0)
+            rc = es_closed_stream_fate(c, name, last, err);
+        *must |= rc == ES_REMOVE;
+    }
+    es_buffer_release(&names);
+    return rc < 0 ? rc : 0;
+}
+
 int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_error *err) {
     uint64_t hidden = 0;
     int rc = 0;
@@ -306,6 +324,8 @@ int es_compaction_must_roll(struct es_compaction *c, bool *out, struct esdb_erro
     }
     if (rc == 0 && !*out)
         rc = active_copies(c, out, err);
+    if (rc == 0 && !*out)
+        rc = active_forgotten(c, out, err);
     if (rc == 0 && !*out && c->visible.end_offset >= ROLL_SIZE_MIN)
         rc = es_superseded_count(&c->superseded, &c->active, c->visible.end_position, &hidden, err);
     *out |= c->visible.end_offset >= ROLL_SIZE_MIN && hidden > 0 && hidden >= c->active.events / ROLL_SHARE;

@@ -6,37 +6,64 @@
 
 #include "format/checksum.h"
 #include "format/tombstone_record.h"
+#include "libcore/base/each.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
 #include "libcore/files/handle.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/closed_notes.h"
 
+/* In the metadata of a repeated deletion. That gives up only the events from this position to ES_CLOSED_AT_KEY, because another
+ * node may have earlier ones, of which the user has not been told. */
+#define GIVEN_UP_KEY "given_up_from"
+
 /* ---- one stream ---- */
 
 struct late_events {
-    uint64_t count, first_version, last_position;
+    uint64_t count;
+    struct es_version_range versions;
+    uint64_t first_position, last_position;
 };
 
-/* Raises *context to the position after the deletion that a record of "$meta:$closed:HASH" stands for. */
-static int raise_to_deletion(void *context, const struct esdb_event *e) {
-    uint64_t *end = context, closed_at;
-    if (!es_json_number(e->metadata, ES_CLOSED_AT_KEY, &closed_at))
-        closed_at = e->position;
-    *end = MAX(*end, closed_at + 1);
+struct given_up {
+    uint64_t from, to; /* positions */
+};
+
+struct search {
+    uint64_t end; /* the position after the deletion; 0: its hash is not recorded */
+    struct es_buffer given_up;
+    struct late_events late;
+};
+
+/* Takes an event of "$meta:$closed:HASH". */
+static int note_record(void *context, const struct esdb_event *e) {
+    struct search *s = context;
+    struct given_up g;
+    if (!es_json_number(e->metadata, ES_CLOSED_AT_KEY, &g.to))
+        g.to = e->position;
+    if (es_json_number(e->metadata, GIVEN_UP_KEY, &g.from))
+        return es_buffer_add(&s->given_up, &g, sizeof g);
+    s->end = MAX(s->end, g.to + 1);
     return 0;
 }
 
-static int count_event(void *context, const struct esdb_event *e) {
-    struct late_events *late = context;
-    if (late->count++ == 0)
-        late->first_version = e->version;
-    late->last_position = e->position;
+static int note_event(void *context, const struct esdb_event *e) {
+    struct search *s = context;
+    for (ES_EACH(given_up, g, s->given_up))
+        if (e->position >= g->from && e->position <= g->to)
+            return 0;
+    if (s->late.count++ == 0) {
+        s->late.versions.from = e->version;
+        s->late.first_position = e->position;
+    }
+    s->late.versions.to = e->version;
+    s->late.last_position = e->position;
     return 0;
 }
 
@@ -44,17 +71,18 @@ static int find(esdb *db, struct esdb_text stream, struct late_events *out, stru
     char room[FMT_CLOSED_LEN];
     const struct esdb_text records = {room, fmt_tombstone_closed_name(stream, room)};
     struct esdb_query q = es_stream_query(&records, 0);
-    uint64_t end = 0, closed_at = 0;
-    *out = (struct late_events){.first_version = UINT64_MAX};
-    int rc = es_each_event(db, &q, raise_to_deletion, &end, err);
-    if (rc < 0 || end == 0) /* no node can have missed the deletion before its hash is recorded */
-        return MIN(rc, 0);
-    rc = es_closed_position(db, stream, &closed_at, err);
-    if (rc < 0)
-        return rc;
-    q = es_stream_query(&stream, ES_WITH_HIDDEN);
-    q.from_position = MAX(end, closed_at);
-    rc = es_each_event(db, &q, count_event, out, err);
+    struct search s = {0};
+    uint64_t closed_at = 0;
+    int rc = es_each_event(db, &q, note_record, &s, err);
+    if (rc >= 0 && s.end > 0) /* no node can have missed the deletion before its hash is recorded */
+        rc = es_closed_position(db, stream, &closed_at, err);
+    if (rc >= 0 && s.end > 0) {
+        q = es_stream_query(&stream, ES_WITH_HIDDEN);
+        q.from_position = MAX(s.end, closed_at);
+        rc = es_each_event(db, &q, note_event, &s, err);
+    }
+    es_buffer_release(&s.given_up);
+    *out = s.late;
     return MIN(rc, 0);
 }
 
@@ -66,6 +94,7 @@ int es_late_events_delete(esdb *db, struct esdb_text stream, struct esdb_error *
         return rc < 0 ? rc : ESDB_END;
     es_put_object(&json, NULL);
     es_put_number(&json, ES_CLOSED_AT_KEY, late.last_position);
+    es_put_number(&json, GIVEN_UP_KEY, late.first_position);
     es_put_end(&json);
     const struct esdb_text metadata = es_buffer_text(&json);
     rc = json.failed ? es_fail(err, -ENOMEM, "%s", db->path) : es_closed_note(db, &stream, &metadata, 1, err);
@@ -94,12 +123,16 @@ static struct esdb_text name_of(const struct es_late_streams *l, const struct en
     return (struct esdb_text){l->names.chars + e->name_at, e->name_len};
 }
 
-int es_late_streams_first(struct es_late_streams *l, esdb *db, struct esdb_text stream, uint64_t *out,
-                          struct esdb_error *err) {
+static bool covers(const struct late_events *late, uint64_t version) {
+    return late->count > 0 && version >= late->versions.from && version <= late->versions.to;
+}
+
+int es_late_streams_include(struct es_late_streams *l, esdb *db, struct esdb_text stream, uint64_t version, bool *out,
+                            struct esdb_error *err) {
     const uint32_t hash = (uint32_t)fmt_checksum(stream.at, stream.len);
     for (uint32_t at = hash, number; es_hash_index_next(&l->by_name, hash, &at, &number);) {
         if (fmt_text_equal(name_of(l, entry_at(l, number)), stream)) {
-            *out = entry_at(l, number)->late.first_version;
+            *out = covers(&entry_at(l, number)->late, version);
             return 0;
         }
     }
@@ -112,22 +145,26 @@ int es_late_streams_first(struct es_late_streams *l, esdb *db, struct esdb_text 
     if (es_buffer_add(&l->entries, &e, sizeof e) < 0)
         return es_fail(err, -ENOMEM, "%s", db->path);
     es_hash_index_add(&l->by_name, hash, l->by_name.count);
-    *out = e.late.first_version;
+    *out = covers(&e.late, version);
     return 0;
 }
 
+/* The advice has grep instead of jq, which would round large numbers. */
 static void warn_of(const esdb *db, struct esdb_text name, const struct late_events *late) {
     const char *store = ES_SHELL_WORD(db->path), *stream = ES_SHELL_TEXT(name);
+    struct es_buffer member = {0};
+    es_put_text(&member, "stream_id", name);
     es_warn(ES_WARN_INCOMPLETE_ERASURE,
             "%.*s: %" PRIu64 " event%s appended after its permanent deletion, from version %" PRIu64
-            " on; no read shows such events, and they are kept until you delete the stream again",
-            (int)name.len, name.at, late->count, late->count == 1 ? " was" : "s were", late->first_version);
-    es_warn(ES_WARN_INCOMPLETE_ERASURE,
-            "to save them, run: esdb-dump -S %s --events --json | "
-            "jq -c --arg s %s 'select(.stream_id == $s and .version >= %" PRIu64 ")' >>saved.jsonl",
-            store, stream, late->first_version);
+            " on; the stream does not show such events, but they are kept until you delete it again",
+            (int)name.len, name.at, late->count, late->count == 1 ? " was" : "s were", late->versions.from);
+    if (!member.failed)
+        es_warn(ES_WARN_INCOMPLETE_ERASURE,
+                "to save them, run: esdb-dump -S %s --events --json | grep -F %s >>saved.jsonl", store,
+                ES_SHELL_TEXT(es_buffer_text(&member)));
     es_warn(ES_WARN_INCOMPLETE_ERASURE, "to give them up, run: esdb-stream delete -S %s --hard --confirm=%s -- %s",
             store, stream, stream);
+    es_buffer_release(&member);
 }
 
 void es_late_streams_warn(const struct es_late_streams *l, const esdb *db) {

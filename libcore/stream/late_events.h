@@ -9,7 +9,7 @@
 #include "libcore/base/hash_index.h"
 #include "libcore/esdb.h"
 
-/* Extends the permanent deletion of a stream to its late events, and says so. ESDB_END: it has none. */
+/* Extends the permanent deletion of a stream to the late events that this log has, and says so. ESDB_END: it has none. */
 int es_late_events_delete(esdb *db, struct esdb_text stream, struct esdb_error *err);
 
 /* The permanently deleted streams that a compaction has met, so that it searches each only once. All zero: none. */
@@ -18,9 +18,9 @@ struct es_late_streams {
     struct es_hash_index by_name;
 };
 
-/* Finds the version of the first late event of a stream; UINT64_MAX: it has none. */
-int es_late_streams_first(struct es_late_streams *l, esdb *db, struct esdb_text stream, uint64_t *out,
-                          struct esdb_error *err);
+/* Sets *out if the version lies between the first and the last late event of a stream. */
+int es_late_streams_include(struct es_late_streams *l, esdb *db, struct esdb_text stream, uint64_t version, bool *out,
+                            struct esdb_error *err);
 
 /* Names the late events that were found, and says how to save and to remove them. */
 void es_late_streams_warn(const struct es_late_streams *l, const esdb *db);

@@ -85,7 +85,7 @@ no_file_has() {
 @test "events that version 1.3 acknowledged after the deletion stay until the stream is deleted again, and the advice saves them" {
     needs_release 1.3.0 esdb-append
     miss_the_deletion
-    seq -f 'late-%g' 3 | "$OLD/esdb-append" -q --lines -t Line customer
+    printf '{"event_type":"T","data":["late-%s",1234567890123456789]}\n' 1 2 3 | "$OLD/esdb-append" -q customer
     for _ in 1 2; do
         run -0 esdb-scavenge -q
         assert_output --partial 'customer: 3 events were appended after its permanent deletion, from version 10 on'
@@ -97,13 +97,47 @@ no_file_has() {
     verifies store
 
     bash -e -o pipefail -c "$(sed -n -E 's/.*to save them, run: (.*) \[.*/\1/p' <<<"$advice")"
-    assert_equal "$(jq -r .data saved.jsonl | xargs)" 'late-1 late-2 late-3'
+    assert_equal "$(jq -r '.data[0]' saved.jsonl | xargs)" 'late-1 late-2 late-3'
+    assert_equal "$(grep -c 1234567890123456789 saved.jsonl)" 3
     run -0 bash -c "$(sed -n -E 's/.*to give them up, run: (.*) \[.*/\1/p' <<<"$advice")"
     assert_output --partial 'this also deletes the 3 events'
     assert_silent esdb-scavenge -q --decompress
     no_file_has late-
     no_file_has customer
     run -4 esdb-stream delete --hard --confirm customer customer
+}
+
+@test "a node that did not miss the deletion names those events too, and gives up only the ones that it has" {
+    needs_release 1.3.0 esdb-append
+    miss_the_deletion
+    "$OLD/esdb-append" -q -t T -d text=late-1 customer
+    end_segment
+    "$OLD/esdb-append" -q -t T -d text=late-2 customer
+
+    # On the other node, version 1.3 has removed all but the event in the active segment.
+    cp -a store other
+    esdb-stream delete -S other --hard --confirm customer customer 2>/dev/null
+    esdb-scavenge -q -S other
+    local active file
+    active=$(find store/log -name '*.log' -printf '%f\n' | sort | tail -n 1)
+    cp -a store/log own
+    for file in own/*.log; do
+        [ "$file" = "own/$active" ] || cp "other/log/${file#own/}" store/log
+    done
+    rm -f store/log/*.idx store/tables/*
+    run -0 esdb-scavenge -q
+    assert_output --partial 'customer: 1 event was appended after its permanent deletion, from version 11 on'
+    esdb-stream delete --hard --confirm customer customer
+    assert_silent esdb-scavenge -q
+    no_file_has late-
+
+    for file in own/*.log; do
+        [ "$file" = "own/$active" ] || cp "$file" store/log
+    done
+    rm -f store/log/*.idx store/tables/*
+    run -0 esdb-scavenge -q
+    assert_output --partial 'customer: 1 event was appended after its permanent deletion, from version 10 on'
+    grep -q -r -a late-1 store/log
 }
 
 @test "the second reader of the format hides that stream too" {
