@@ -7,7 +7,7 @@
 #include <sys/timerfd.h>
 
 #include "libcore/base/error.h"
-#include "libcore/consumer/pull.h"
+#include "libcore/consumer/progress.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
 
@@ -61,7 +61,8 @@ int esdb_consumer_close(esdb_consumer *t, struct esdb_error *err) {
 
     if (!t)
         return 0;
-    rc = t->c.cursor ? es_pull_result(t, es_consumer_save(&t->c, es_pull_position(t)), err) : 0;
+    rc = t->c.cursor ? es_pull_result(t, es_progress_save_last(t), err) : 0;
+    es_progress_seal(t);
     es_close(&t->timer);
     es_close(&t->fd);
     es_pull_close(t);

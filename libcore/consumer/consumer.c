@@ -174,6 +174,8 @@ int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
     rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
     if (rc == 0)
         es_replay_begin(&c->replay, e->position);
+    if (rc == 0 && c->failed_select.code != 0 && es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED)
+        c->failed_select.code = 0; /* an earlier holder has parked it */
     return rc;
 }
 
@@ -186,7 +188,6 @@ int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {
 bool es_consumer_pass_answered(struct es_consumer *c, const struct esdb_event *e) {
     if (es_recorded_of(&c->recorded, e) != ES_RECORDED_SETTLED)
         return false;
-    es_consumer_counts(c, e->stream_id)->delivered++;
     es_consumer_settle(c, e->stream_id, e->position);
     return true;
 }
@@ -216,6 +217,8 @@ bool es_is_progress_stream(struct esdb_text stream_id) {
 /* Streams of subscriptions do not count, or each checkpoint would cause the next one. */
 void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
     c->settled++;
+    if (position >= c->settled_end)
+        c->settled_end = position + 1;
     es_replay_end(&c->replay, position);
     if (c->group)
         es_group_settle(c, stream_id, position, !es_is_progress_stream(stream_id));

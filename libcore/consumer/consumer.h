@@ -14,9 +14,9 @@
 #include "format/text/compare.h"
 #include "libcore/base/warning.h"
 #include "libcore/consumer/delivery.h"
-#include "libcore/consumer/recorded_answers.h"
 #include "libcore/consumer/replay.h"
 #include "libcore/subscription/lease.h"
+#include "libcore/subscription/recorded_answers.h"
 
 #define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
 #define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
@@ -63,7 +63,8 @@ struct es_consumer {
     bool has_warned_of_overtaking;
     bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
     uint64_t known_parked; /* then: the records of "$parked:NAME" before this version are older than that wait */
-    struct es_recorded_answers recorded; /* by an earlier holder */
+    struct es_recorded_answers recorded; /* by an earlier holder, or by this one when it stopped */
+    uint64_t settled_end;                /* after the highest position that this holder has settled */
 
     /* The link whose copies it reads, if it selects nothing else. */
     struct es_consumer_link {
@@ -310,6 +311,9 @@ int es_group_save(struct es_consumer *c);
 int es_group_save_when_due(struct es_consumer *c, int *timeout_ms);
 /* Saves a partition (1 ..) if it is held, has nothing else to save, and its checkpoint is not after `position`. */
 int es_group_save_passed(struct es_consumer *c, uint32_t part, uint64_t position);
+/* After saving: finds the range in which settled events lie after the checkpoints of their partitions, and tests one of it. */
+void es_group_find_repeats(const struct es_consumer *c, uint64_t *from, uint64_t *until);
+bool es_group_repeats(const struct es_consumer *c, const struct esdb_event *e);
 int es_group_finished(struct es_consumer *c);
 int es_group_check_removals(struct es_consumer *c);
 /* Returns whether this process must still deliver the event of a partition (1 ..) at this position. */

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcore/base/number.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
@@ -235,6 +236,24 @@ int es_group_save_passed(struct es_consumer *c, uint32_t part, uint64_t position
     struct part *p = &c->group->part[part - 1];
 
     return p->sub && p->unsaved == 0 && p->saved <= position ? save(c, p, 0) : 0;
+}
+
+void es_group_find_repeats(const struct es_consumer *c, uint64_t *from, uint64_t *until) {
+    *from = UINT64_MAX;
+    *until = 0;
+    for (const struct part *p = c->group->part; p < c->group->part + PARTS; p++) {
+        if (p->open_count == 0 || p->settled <= p->saved)
+            continue;
+        *from = p->saved < *from ? p->saved : *from;
+        *until = p->settled > *until ? p->settled : *until;
+    }
+}
+
+bool es_group_repeats(const struct es_consumer *c, const struct esdb_event *e) {
+    const struct part *p = part_of(c, e->stream_id);
+
+    return p->open_count > 0 && e->position >= p->saved && e->position < p->settled &&
+           !bsearch(&e->position, p->open, p->open_count, sizeof *p->open, es_by_number);
 }
 
 int es_group_check_removals(struct es_consumer *c) {

@@ -4,132 +4,22 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/base/number.h"
-#include "libcore/consumer/pull.h"
+#include "libcore/consumer/progress.h"
 #include "libcore/query/cursor.h"
 #include "libcore/subscription/subscription.h"
-
-#define TRIES 5 /* of a record, while others write to the subscription */
 
 struct es_answers {
     esdb_consumer *t;
     const struct es_recorded_answers *loaded; /* that of `t` */
-    uint64_t settled_end;                     /* after the highest position that is settled */
     bool is_dirty;
 };
 
-/* ---- saving ---- */
-
-/* Lists the events that are not settled: those in flight, and those of the loaded record that were not read yet. */
-static void put_open(const struct es_answers *a, struct es_buffer *b) {
-    uint64_t read = es_consumer_position(&a->t->c), last = 0;
-    const uint64_t *recorded = (const void *)a->loaded->open.at;
-    struct es_buffer list = {0};
-
-    for (const struct es_delivery *d = a->t->flight.oldest; d; d = d->newer)
-        if (!d->parked && d->position < a->settled_end)
-            es_buffer_add(&list, &d->position, sizeof d->position);
-    for (size_t i = 0; i < a->loaded->open.len / sizeof *recorded; i++)
-        if (recorded[i] >= read)
-            es_buffer_add(&list, &recorded[i], sizeof *recorded);
-
-    uint64_t *open = (void *)list.at;
-    size_t count = list.len / sizeof *open;
-
-    if (count > 0 && a->t->flight.is_unordered)
-        qsort(open, count, sizeof *open, es_by_number);
-    es_put_array(b, "open");
-    for (size_t i = 0; i < count; last = open[i++])
-        es_put_number(b, NULL, open[i] - last);
-    es_put_array_end(b);
-    b->failed |= list.failed;
-    es_buffer_release(&list);
-}
-
-/* Returns the position from which no event of a lane is in flight or settled, if that is not known from `settled_end`. */
-static uint64_t lane_start(const struct es_answers *a, uint32_t lane) {
-    uint64_t start = es_backlog_lane_start(&a->t->backlog, lane), recorded = es_recorded_lane_start(a->loaded, lane);
-
-    if (start != UINT64_MAX || recorded == UINT64_MAX)
-        return start;
-
-    uint64_t read = es_consumer_position(&a->t->c);
-
-    return recorded > read ? recorded : read;
-}
-
-/* Returns whether there are any. */
-static bool put_lanes(const struct es_answers *a, struct es_buffer *b) {
-    bool has_begun = false;
-
-    if (a->t->backlog.count == 0 && !a->loaded->lane_starts)
-        return false;
-    for (uint32_t lane = 0; lane < ES_LANES; lane++) {
-        uint64_t start = lane_start(a, lane);
-
-        if (start >= a->settled_end)
-            continue;
-        if (!has_begun)
-            es_put_array(b, "lanes");
-        has_begun = true;
-        es_put_array(b, NULL);
-        es_put_number(b, NULL, lane);
-        es_put_number(b, NULL, start);
-        es_put_array_end(b);
-    }
-    if (has_begun)
-        es_put_array_end(b);
-    return has_begun;
-}
-
-static void encode(const struct es_answers *a, struct es_buffer *b) {
-    es_put_object(b, NULL);
-    es_put_number(b, "state", (uint64_t)a->t->c.sub->state.version);
-
-    bool has_lanes = put_lanes(a, b);
-
-    es_put_number(b, has_lanes ? "before" : "until", a->settled_end);
-    put_open(a, b);
-    es_put_end(b);
-}
-
-/* Expects the subscription's version, so that a holder that was replaced writes nothing. */
-static int write_record(struct es_answers *a) {
-    struct es_consumer *c = &a->t->c;
-    struct es_buffer data = {0};
-    struct esdb_receipt receipt;
-    esdb_batch *b;
-    int rc;
-
-    c->err = (struct esdb_error){0};
-    if ((rc = esdb_subscription_look(c->sub, &c->err)) != 0 || (rc = esdb_batch_open(&b)) != 0)
-        return rc;
-    encode(a, &data);
-    rc = es_system_add_next(b, fmt_text(a->loaded->stream), ESDB_ANY, "$sub-answers", &data, &c->err);
-    if (rc == 0)
-        rc = esdb_batch_expect(b, fmt_text(c->sub->stream), c->sub->state.version, &c->err);
-    if (rc == 0)
-        rc = esdb_append(c->db, b, ESDB_USE_RESERVE, &receipt, &c->err);
-    esdb_batch_close(b);
-    return rc;
-}
-
 int es_answers_save(struct es_answers *a, struct esdb_error *err) {
-    uint64_t checkpoint = es_pull_position(a->t);
-    int rc = ESDB_ECONFLICT;
+    int rc = a->is_dirty ? es_progress_save(a->t) : 0;
 
-    if (!a->is_dirty)
-        return 0;
-    if (checkpoint >= a->settled_end)
-        rc = es_consumer_save(&a->t->c, checkpoint);
-    else
-        for (int i = 0; i < TRIES && rc == ESDB_ECONFLICT; i++)
-            rc = write_record(a);
     a->is_dirty = rc != 0;
-    return es_pull_result(a->t, rc == ESDB_ECONFLICT ? ESDB_EUNAVAILABLE : rc, err);
+    return es_pull_result(a->t, rc, err);
 }
-
-/* ---- the consumer ---- */
 
 int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct esdb_error *err) {
     struct es_answers *a = calloc(1, sizeof *a);
@@ -147,7 +37,6 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
     if (rc == 0) {
         a->t->has_stopped = a->t->c.parking.mode == ES_PARK_STOP; /* until the first take has looked */
         a->loaded = &a->t->c.recorded;
-        a->settled_end = a->loaded->until;
         *out = a;
         return 0;
     }
@@ -156,19 +45,11 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
     return rc;
 }
 
-/* The record is written last, so that it remains valid when scavenging removes all states but the newest. */
 int es_answers_close(struct es_answers *a, struct esdb_error *err) {
-    int rc, closed;
+    int rc = a ? esdb_consumer_close(a->t, err) : 0;
 
-    if (!a)
-        return 0;
-    rc = es_pull_result(a->t, es_consumer_save(&a->t->c, es_pull_position(a->t)), err);
-    a->is_dirty = es_pull_position(a->t) < a->settled_end;
-    if (rc == 0)
-        rc = es_answers_save(a, err);
-    closed = esdb_consumer_close(a->t, err);
     free(a);
-    return rc != 0 ? rc : closed;
+    return rc;
 }
 
 esdb_consumer *es_answers_consumer(const struct es_answers *a) {
@@ -243,9 +124,6 @@ int es_answers_give(struct es_answers *a, uint64_t client, uint64_t position, en
 
     if (rc != 0 || is_ignored)
         return rc != 0 ? rc : ESDB_END;
-    if (answer == ESDB_HANDLED || answer == ESDB_REFUSED) {
-        a->settled_end = position >= a->settled_end ? position + 1 : a->settled_end;
-        a->is_dirty = true;
-    }
+    a->is_dirty |= answer == ESDB_HANDLED || answer == ESDB_REFUSED;
     return 0;
 }

@@ -1,16 +1,5 @@
 /* durable_answers.h: makes the answers to a consumer durable even if they come out of order, for servers that confirm
- * each acknowledgement to a client.
- *
- * A checkpoint cannot pass an event without an answer. If later events are settled, an event in "$subacks:NAME" says so:
- *
- *   {"state":V,"until":P,"open":[A,B,...]}     all events before position P are settled, except those at A, A+B, ...
- *
- * With a backlog, it has "before" in place of "until", which hides it from versions that would skip the backlog, and
- *
- *   "lanes":[[L,F],...]                        the events of lane L from position F on are not settled either
- *
- * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
- * moved the subscription. Every holder reads it (recorded_answers.h). */
+ * each acknowledgement to a client. progress.h saves them. */
 #ifndef ES_CONSUMER_DURABLE_ANSWERS_H
 #define ES_CONSUMER_DURABLE_ANSWERS_H
 

@@ -6,6 +6,7 @@
 #include "libcore/base/status.h"
 #include "libcore/consumer/commands.h"
 #include "libcore/consumer/preview.h"
+#include "libcore/consumer/progress.h"
 
 struct es_follower {
     struct esdb_consumer t;
@@ -66,6 +67,7 @@ struct es_follower *es_follower_open(esdb *db, const struct es_follower_options 
 void es_follower_close(struct es_follower *f) {
     if (f->o->cursor)
         f->t.c.cursor = NULL;
+    es_progress_seal(&f->t);
     es_pull_close(&f->t);
     free(f);
 }
@@ -103,14 +105,14 @@ int es_follower_save_last(struct es_follower *f, struct esdb_error *err) {
         return es_consumer_result(c, es_consumer_save_written(c), err);
     if (f->prints && status != 0 && status != ES_EXIT_DAMAGED && status != ES_EXIT_INVALID)
         return 0;
-    return es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), err);
+    return es_consumer_result(c, es_progress_save_last(&f->t), err);
 }
 
 void es_follower_retry_saving(struct es_follower *f) {
     struct es_consumer *c = &f->t.c;
 
     if (c->has_failed_to_save)
-        es_consumer_result(c, es_consumer_save(c, es_pull_position(&f->t)), NULL);
+        es_consumer_result(c, es_progress_save_last(&f->t), NULL);
     else if (f->prints && f->failure == ESDB_EUNAVAILABLE)
         es_consumer_result(c, es_consumer_save_written(c), NULL);
 }

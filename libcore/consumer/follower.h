@@ -53,8 +53,8 @@ void es_follower_close(struct es_follower *f); /* does not save the checkpoint *
 
 struct es_follower_state es_follower_state(const struct es_follower *f);
 
-/* Saves the last checkpoint, unless the failure forbids it. After an overflow, what is printed and not written out may never be
- * read, and does not count. Returns 0, or a failure of its own. */
+/* Saves the last checkpoint and the answers after it, unless the failure forbids it. After an overflow, what is printed and not
+ * written out may never be read, and does not count. Returns 0, or a failure of its own. */
 int es_follower_save_last(struct es_follower *f, struct esdb_error *err);
 
 /* Tries again if the last attempt to save has failed, and saves what was written out if printing has ended with ESDB_EUNAVAILABLE.

@@ -55,8 +55,8 @@ int es_preview_open(struct es_consumer *c) {
     c->saved = info.position;
     c->queueing = (struct es_queue_options){0}; /* events that already wait are never dropped */
     rc = differ ? esdb_selector_write(c->o->query, &c->selector, &c->err) : es_consumer_take_selector(c, &info);
-    if (rc == 0 && !differ && !starts_anew(c) && info.parts == 0)
-        rc = es_recorded_load(c);
+    if (rc == 0 && !differ && !starts_anew(c))
+        rc = es_recorded_load(&c->recorded, c->sub, &c->err);
     if (rc == 0)
         rc = es_consumer_open_cursor(c, info.position);
     return rc == 0 && info.parts > 0 ? check_partitions_for_removals(c) : rc;

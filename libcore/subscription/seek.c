@@ -7,18 +7,30 @@
 #include "libcore/base/warning.h"
 #include "libcore/os/clock.h"
 #include "libcore/store/range_check.h"
+#include "libcore/subscription/recorded_answers.h"
 #include "libcore/subscription/subscription.h"
 
 #define CLOCK_TOLERANCE_US 60000000 /* "now" on one host may lie ahead on another */
 
+/* What was settled before the seek. */
+struct progress {
+    struct es_sub_checkpoints checkpoints;
+    struct es_recorded_answers answers;
+};
+
+static int load_progress(const esdb_subscription *s, struct progress *p, struct esdb_error *err) {
+    int rc = es_sub_load_checkpoints(s, &p->checkpoints, err);
+    return rc != 0 ? rc : es_recorded_load(&p->answers, s, err);
+}
+
 /* A seek is the way past damage, so damage does not end the count. */
-static int count_events(esdb *db, struct esdb_query q, const struct es_sub_checkpoints *old, uint64_t position,
+static int count_events(esdb *db, struct esdb_query q, const struct progress *old, uint64_t position,
                         struct es_seek_effect *effect, struct esdb_error *err) {
-    const uint64_t end = MAX(old->highest, position);
+    const uint64_t end = MAX(MAX(old->checkpoints.highest, old->answers.until), position);
     struct esdb_error why = {0};
     struct esdb_event e;
     esdb_cursor *cursor;
-    q.from_position = MIN(old->lowest, position);
+    q.from_position = MIN(old->checkpoints.lowest, position);
     if (q.from_position == end)
         return 0;
     q.to_position = end - 1;
@@ -28,7 +40,8 @@ static int count_events(esdb *db, struct esdb_query q, const struct es_sub_check
     while ((rc = es_sub_next_waiting(db, cursor, &e, &why)) == 0 || rc == ESDB_ECORRUPT) {
         if (rc == ESDB_ECORRUPT)
             continue;
-        const bool was_passed = e.position < es_sub_checkpoint_of(old, e.stream_id);
+        const bool was_passed = e.position < es_sub_checkpoint_of(&old->checkpoints, e.stream_id) ||
+                                es_recorded_of(&old->answers, &e) == ES_RECORDED_SETTLED;
         effect->skipped += !was_passed && e.position < position;
         effect->repeated += was_passed && e.position >= position;
     }
@@ -44,8 +57,9 @@ static int find_lack(esdb *db, const struct esdb_query *q, bool only_archived, b
     return *out ? 0 : es_pass_on(err, rc, &why);
 }
 
-static int find_effect(const esdb_subscription *s, const struct es_sub_checkpoints *old, uint64_t position,
+static int find_effect(const esdb_subscription *s, const struct progress *progress, uint64_t position,
                        struct es_seek_effect *out, struct esdb_error *err) {
+    const struct es_sub_checkpoints *old = &progress->checkpoints;
     struct es_seek_effect effect = {.previous = old->lowest};
     esdb_selector *selector;
     int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
@@ -53,7 +67,7 @@ static int find_effect(const esdb_subscription *s, const struct es_sub_checkpoin
         return rc;
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* doubts about events are for their consumer */
     struct esdb_query q = *esdb_selector_query(selector);
-    rc = count_events(s->db, q, old, position, &effect, err);
+    rc = count_events(s->db, q, progress, position, &effect, err);
     if (rc == 0 && position < old->highest) {
         q.from_position = position;
         q.to_position = old->highest - 1;
@@ -102,14 +116,15 @@ static void report_positions(const esdb_subscription *s, const struct es_seek *s
         es_notice("%s: moved from position %" PRIu64 " to %" PRIu64, s->name, old->lowest, seek->position);
 }
 
-static void report(const esdb_subscription *s, const struct es_seek *seek, const struct es_sub_checkpoints *old) {
+static void report(const esdb_subscription *s, const struct es_seek *seek, const struct progress *progress) {
+    const struct es_sub_checkpoints *old = &progress->checkpoints;
     struct es_seek_effect effect = {0};
     struct esdb_error why = {0};
     if (old->lowest == seek->position && old->highest == seek->position)
         return;
     if (es_is_watched())
         report_positions(s, seek, old);
-    if (find_effect(s, old, seek->position, &effect, &why) != 0) {
+    if (find_effect(s, progress, seek->position, &effect, &why) != 0) {
         if (lies_ahead(seek))
             es_warn(ES_WARN_CLOCK,
                     "%s: the time lies in the future, so this skips all events from position %" PRIu64 " on", s->name,
@@ -125,27 +140,29 @@ static void report(const esdb_subscription *s, const struct es_seek *seek, const
 }
 
 int es_seek_carry_out(esdb_subscription *s, const struct es_seek *seek, struct esdb_error *err) {
-    struct es_sub_checkpoints old;
-    int rc = es_sub_load_checkpoints(s, &old, err);
+    struct progress old = {0};
+    int rc = load_progress(s, &old, err);
     if (rc == 0)
         rc = es_sub_move(s, seek->query, seek->position, seek->flags, err);
     if (rc == 0 && (es_is_watched() || lies_ahead(seek)))
         report(s, seek, &old);
+    es_recorded_release(&old.answers);
     return rc;
 }
 
 int es_seek_preview(esdb_subscription *s, const struct es_seek *seek, struct es_seek_effect *out,
                     struct esdb_error *err) {
-    struct es_sub_checkpoints old;
+    struct progress old = {0};
     uint64_t checked;
     int rc = es_sub_check_start(s, seek->position, &checked, err);
     if (rc == 0)
         rc = es_sub_check_owner(s, err);
     if (rc == 0)
-        rc = es_sub_load_checkpoints(s, &old, err);
+        rc = load_progress(s, &old, err);
     if (rc == 0)
         rc = find_effect(s, &old, seek->position, out, err);
     if (rc == 0 && lies_ahead(seek) && out->skipped > 0)
         es_warn(ES_WARN_CLOCK, SKIPS_ALL, s->name, out->skipped, plural(out->skipped));
+    es_recorded_release(&old.answers);
     return rc;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
@@ -17,6 +18,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/parked.h"
+#include "libcore/subscription/repeats.h"
 
 #define POLL_MS 100 /* interval for checking whether a holder has ended */
 
@@ -440,6 +442,20 @@ static int hold_shortly(esdb_subscription *s, struct esdb_error *err) {
     return es_pass_on(err, rc, &why);
 }
 
+/* A seek or another selector voids the recorded answers: they also cover the events that the old selector has rejected. */
+static int carry_out_voiding(esdb_subscription *s, const struct es_sub_change *c, struct esdb_error *err) {
+    const uint64_t checkpoint = s->state.position;
+    struct es_recorded_answers voided = {0};
+    int rc = es_recorded_load(&voided, s, err);
+    if (rc == 0)
+        rc = es_sub_carry_out(s, c, err);
+    if (rc == 0)
+        es_repeats_warn_of_voiding(s, &voided, MAX(checkpoint, s->state.position),
+                                   c->record ? c->record->selector : s->record.selector);
+    es_recorded_release(&voided);
+    return rc;
+}
+
 /* Holds it temporarily, or takes it over from its holder. */
 static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_error *err) {
     bool held = s->held, forces = c->flags & ESDB_FORCE, holds_parts = false;
@@ -458,7 +474,7 @@ static int intrude(esdb_subscription *s, struct es_sub_change *c, struct esdb_er
         rc = es_sub_check_owner(s, err);
     if (rc == 0) {
         c->deposes = !held;
-        rc = es_sub_carry_out(s, c, err);
+        rc = c->kind == ES_SUB_REMOVED ? es_sub_carry_out(s, c, err) : carry_out_voiding(s, c, err);
     }
     if (holds_parts)
         es_sub_parts_release(s, s->record.parts);

@@ -279,3 +279,13 @@ freeze_b() {
     done
     assert_equal "$(esdb-sub info one many -S c --consistent | jq -r .park | xargs)" 'stream stream'
 }
+
+@test "answers after the checkpoint are recorded after the release of the lease, where a scavenge leaves them valid" {
+    cluster_start a b
+    for n in 1 2 3; do append a $n; done
+    second=$(esdb-read -S a stream --consistent | jq -s '.[1].position')
+    run -9 esdb-tail -S a stream --name work --ack stdin <<<"$second"
+    released=$(esdb-read -S a '$sub:work' --consistent --reverse -n 1 | jq 'select(.event_type == "$sub-released").version')
+    esdb-read -S a '$subacks:work' --reverse -n 1 | jq_true ".data.state == $released"
+    assert_equal "$(esdb-tail -S a --name work --once | jq .version | xargs)" '0 2'
+}
