@@ -248,7 +248,12 @@ static int explain(esdb *db, const struct tail *t, const struct es_follower_stat
                     info.parts, info.parts);
     else
         cmd_message("%s: is not partitioned", name);
-    advise_repartitioning(db, name, info.position);
+    if (!t->o.is_dry_run)
+        advise_repartitioning(db, name, info.position);
+    else if (info.parts > 0 && !info.group)
+        cmd_message("a dry run shows one partition at a time, such as --partition 1/%u", info.parts);
+    else
+        cmd_message("to see what waits, leave out %s", t->o.consume.group ? "--group" : "--partition");
     return ES_EXIT_USAGE;
 }
 

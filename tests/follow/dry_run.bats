@@ -62,6 +62,19 @@ shows() {
     run -2 esdb-sub remove --dry-run m
 }
 
+@test "a dry run with the wrong partitions names the option, and advises no removal" {
+    esdb-tail --name parts s --partition 1/2 --once >/dev/null
+    esdb-sub create whole s
+    esdb-sub create shared s --group
+    run -2 esdb-tail --dry-run --name parts
+    assert_line --index 1 --partial 'one partition at a time, such as --partition 1/2'
+    refute_output --partial remove
+    run -2 esdb-tail --dry-run --name whole --group
+    assert_line --index 1 --partial 'leave out --group'
+    run -2 esdb-tail --dry-run --name shared --partition 1/2
+    assert_line --index 1 --partial 'leave out --partition'
+}
+
 @test "by address, both dry runs work" {
     esdb-sub create m s --from pos:2
     start_server
