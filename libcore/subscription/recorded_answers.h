@@ -26,9 +26,8 @@ enum es_recorded { ES_NOT_RECORDED, ES_RECORDED_OPEN, ES_RECORDED_SETTLED };
 struct es_recorded_answers {
     uint64_t state;
     uint64_t until;
-    struct es_buffer open; /* its positions, ascending */
-    uint64_t
-        *lane_starts; /* its "lanes", ES_RECORDED_LANES of them, UINT64_MAX for the others; owned; NULL: it has none */
+    struct es_buffer open;    /* its positions, ascending */
+    uint64_t *lane_starts;    /* its "lanes", with UINT64_MAX for the others; owned; NULL: it has none */
     struct esdb_error damage; /* what has prevented reading it; code 0: nothing */
 };
 
