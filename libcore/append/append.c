@@ -186,7 +186,7 @@ int es_append_locked(esdb *db, esdb_batch *b, unsigned flags, struct es_tail *ta
         rc = allocate(db, tail->mark.end_offset + b->frame.len, flags, err);
     if (rc != 0)
         return rc;
-    if (b->has_tombstones) /* first, so that readers of the frame know that there is something to look for */
+    if (es_batch_has_tombstones(b)) /* first, so that readers of the frame know that there is something to look for */
         es_head_set_tombstones(db, tail->mark.end_position + esdb_batch_count(b));
     struct fmt_frame f;
     seal_frame(db, b, tail, es_next_term(tail), clock_us, &f);

@@ -51,7 +51,7 @@ void esdb_batch_clear(esdb_batch *b) {
     b->frame.len = FMT_FRAME_HEADER_SIZE;
     b->last_id.high = 0; /* the next events may be another client's, who must not learn these ids */
     b->events.len = b->streams.len = b->names.len = b->receipt.len = b->parts.len = b->seen.len = 0;
-    b->has_tombstones = b->is_whole = b->keeps = false;
+    b->names_meta = b->is_whole = b->keeps = false;
     b->none_below = b->schemas = 0;
     es_hash_index_clear(&b->by_name);
 }
@@ -246,12 +246,21 @@ int es_batch_find_stream(esdb_batch *b, struct esdb_text name, uint32_t *out) {
         es_buffer_add(&b->streams, &fresh, sizeof fresh) < 0)
         return -ENOMEM;
     es_buffer_add(&b->names, name.at, name.len);
-    b->has_tombstones |= fmt_is_meta(name);
+    b->names_meta |= fmt_is_meta(name);
     if (fmt_text_is(name, FMT_SCHEMAS_STREAM))
         b->schemas = es_batch_streams(b);
     *out = es_batch_streams(b) - 1;
     es_hash_index_add(&b->by_name, (uint32_t)hash, *out);
     return 0;
+}
+
+bool es_batch_has_tombstones(const esdb_batch *b) {
+    for (uint32_t i = 0; b->names_meta && i < es_batch_streams(b); i++) {
+        const struct es_batch_stream *s = es_batch_stream_at(b, i);
+        if (s->events > 0 && fmt_is_meta(es_batch_name(b, s)))
+            return true;
+    }
+    return false;
 }
 
 /* es_batch_find_stream for a name from the caller. */

@@ -48,7 +48,7 @@ struct esdb_batch {
     struct {
         uint64_t high, low;
     } last_id;           /* the UUID that was generated last; high 0: the next one gets a new random start */
-    bool has_tombstones; /* refers to a "$meta:" stream */
+    bool names_meta;     /* has an event of a "$meta:" stream, or only an expectation on one */
     bool is_whole;       /* has an event of a stream with FMT_PART_OF_FRAME */
     uint32_t schemas;    /* number of the stream "$schemas" + 1; 0: not in the batch */
     bool keeps;          /* contains a given id or time, or ids that may be in the log already */
@@ -74,6 +74,9 @@ static inline const struct es_batch_event *es_batch_event_at(const esdb_batch *b
 static inline struct esdb_text es_batch_name(const esdb_batch *b, const struct es_batch_stream *s) {
     return (struct esdb_text){(const char *)b->names.at + s->name_at, s->name_len};
 }
+
+/* Returns whether the frame has an event of a "$meta:" stream. Snapshots and parked events only expect a version of one. */
+bool es_batch_has_tombstones(const esdb_batch *b);
 
 /* Checks the names of an event. Returns what is wrong with the first invalid one, such as "is empty" (static, or in
  * room), and sets *key to it. NULL: all are valid. */

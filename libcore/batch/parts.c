@@ -8,7 +8,7 @@
 #include "format/system_streams.h"
 
 bool es_batch_may_share(const esdb_batch *b) {
-    if (esdb_batch_count(b) == 0 || es_batch_streams(b) > FMT_REQUEST_STREAMS || b->seen.len > 0 || b->has_tombstones)
+    if (esdb_batch_count(b) == 0 || es_batch_streams(b) > FMT_REQUEST_STREAMS || b->seen.len > 0 || b->names_meta)
         return false;
     for (uint32_t i = 0; i < es_batch_streams(b); i++) {
         const struct es_batch_stream *s = es_batch_stream_at(b, i);

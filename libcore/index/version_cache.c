@@ -173,7 +173,7 @@ void es_version_cache_keep(esdb *db, const esdb_batch *b, const struct fmt_mark 
     struct es_version_cache *k = db->version_cache;
     if (!k || !k->holds)
         return;
-    if (b->has_tombstones) { /* it may delete streams that are cached here */
+    if (b->names_meta) { /* it may delete streams that are cached here */
         forget(k);
         return;
     }

@@ -431,7 +431,7 @@ int es_replica_append(struct es_replica *r, const unsigned char *frame, size_t l
         return rc;
     if (f.kind == FMT_FRAME_EVENTS && !b)
         note_tombstones(r, &f, frame);
-    else if (b && b->has_tombstones)
+    else if (b && es_batch_has_tombstones(b))
         es_head_set_tombstones(r->db, f.first_position + f.count);
     copy = b ? b->frame.at : malloc(len);
     if (!copy)

@@ -6,6 +6,7 @@
 
 #include "libcore/log/lock.h"
 #include "libcore/log/poison.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
 #include "tests/unit/store_fixture.h"
@@ -235,6 +236,39 @@ static void an_io_error_poisons_but_a_refusal_does_not(void **state) {
     node_close(&n);
 }
 
+/* Appends an event with an expectation on "$meta:new", as the leader or as a follower, and does not commit it. Returns the
+ * position before which the head page says that all tombstones are. */
+static uint64_t tombstones_end_after(struct node *n, const char *stream, bool is_leader) {
+    const struct esdb_new_event e = {.stream_id = test_text(stream), .event_type = test_text("t"), .system = true};
+    struct esdb_error err = {0};
+    struct esdb_receipt receipt;
+    struct es_buffer received = {0};
+    const unsigned char *frame;
+    size_t len;
+    uint64_t end = 0;
+    esdb_batch_clear(n->s.batch);
+    assert_done(esdb_batch_expect(n->s.batch, test_text("$meta:new"), ESDB_NO_STREAM, &err), &err);
+    assert_done(esdb_batch_add(n->s.batch, &e, &err), &err);
+    assert_done(es_replica_prepare(n->r, n->s.batch, 0, 1, &frame, &len, &receipt, &err), &err);
+    assert_int_equal(es_buffer_add(&received, frame, len), 0);
+    assert_done(es_replica_append(n->r, is_leader ? frame : received.at, len, &err), &err);
+    es_buffer_release(&received);
+    assert_true(es_head_tombstones(es_replica_db(n->r), 0, &end));
+    return end;
+}
+
+static void tombstones_are_announced_before_they_are_committed_but_expectations_are_not(void **state) {
+    (void)state;
+    for (int is_leader = 0; is_leader < 2; is_leader++) {
+        struct node n;
+        node_open(&n, 10, TEST_SMALL_SEGMENT);
+        const uint64_t end = tombstones_end_after(&n, "$meta:kept", is_leader);
+        assert_int_equal(end, n.r->tail.mark.end_position);
+        assert_int_equal(tombstones_end_after(&n, "kept", is_leader), end);
+        node_close(&n);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(after_compaction_and_truncation_frames_are_found_where_they_are_now),
@@ -244,6 +278,7 @@ int main(void) {
         cmocka_unit_test(space_is_refused_during_a_slow_sync_and_granted_after_it),
         cmocka_unit_test(appending_and_truncating_wait_for_a_slow_sync),
         cmocka_unit_test(an_io_error_poisons_but_a_refusal_does_not),
+        cmocka_unit_test(tombstones_are_announced_before_they_are_committed_but_expectations_are_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,9 @@
 /* Tombstones: the codec, hidden events at every position compared with a model, the word in head, and times. */
 #include "tests/unit/store_fixture.h"
 
+#include "format/frame.h"
 #include "format/tombstone_record.h"
+#include "libcore/batch/batch.h"
 #include "libcore/index/tombstone_table.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
@@ -410,6 +412,44 @@ static void head_knows_whether_there_is_anything_to_look_for(void **state) {
     test_store_close(&s);
 }
 
+/* Followers search for erasures whenever the word changes, and each snapshot and parked event has such an expectation. */
+static void an_event_of_a_meta_stream_advances_the_word_but_an_expectation_does_not(void **state) {
+    (void)state;
+    const struct esdb_new_event note = {
+        .stream_id = test_text("$meta:a"), .event_type = test_text("t"), .system = true};
+    struct test_store s;
+    struct esdb_error err = {0};
+    struct esdb_receipt r;
+    esdb_batch *adopter;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "a", "1");
+    esdb_batch_clear(s.batch);
+    test_add(s.batch, "a", "t", NULL, "1");
+    assert_done(esdb_batch_expect(s.batch, note.stream_id, ESDB_NO_STREAM, &err), &err);
+    assert_done(esdb_append(s.db, s.batch, 0, &r, &err), &err);
+    assert_int_equal(tombstones_word(&s), 0);
+
+    esdb_batch_clear(s.batch);
+    test_add(s.batch, "a", "t", NULL, "1");
+    assert_done(esdb_batch_expect(s.batch, note.stream_id, ESDB_NO_STREAM, &err), &err);
+    assert_done(esdb_batch_add(s.batch, &note, &err), &err);
+    assert_int_equal(esdb_batch_open(&adopter), 0);
+    assert_int_equal(
+        es_batch_adopt(adopter, s.batch->frame.at + FMT_FRAME_HEADER_SIZE, s.batch->frame.len - FMT_FRAME_HEADER_SIZE),
+        0);
+    assert_done(esdb_append(s.db, s.batch, 0, &r, &err), &err);
+    assert_int_equal(tombstones_word(&s), r.last_position + 1);
+    assert_done(esdb_append(s.db, adopter, 0, &r, &err), &err);
+    assert_int_equal(tombstones_word(&s), r.last_position + 1);
+    esdb_batch_close(adopter);
+
+    esdb_batch_clear(s.batch);
+    test_add(s.batch, "a", "t", NULL, "1");
+    assert_done(esdb_batch_expect(s.batch, note.stream_id, ESDB_NO_STREAM, &err), &err);
+    assert_int_equal(esdb_append(s.db, s.batch, 0, &r, NULL), ESDB_ECONFLICT);
+    test_store_close(&s);
+}
+
 /* A handle caches the streams of its imports, but must notice deletions by itself or by another handle. */
 static void an_import_notices_deletions(void **state) {
     (void)state;
@@ -630,6 +670,7 @@ int main(void) {
         cmocka_unit_test(what_is_not_as_specified_says_nothing),
         cmocka_unit_test(random_tombstones_are_those_of_the_model),
         cmocka_unit_test(head_knows_whether_there_is_anything_to_look_for),
+        cmocka_unit_test(an_event_of_a_meta_stream_advances_the_word_but_an_expectation_does_not),
         cmocka_unit_test(an_import_notices_deletions),
         cmocka_unit_test(undurable_events_count_for_a_deletion),
         cmocka_unit_test(changes_that_meet_both_hold),

@@ -2,4 +2,4 @@
 # file: libcore/append/append.c
 # row: kill-tombstones
 /^ *es_head_set_tombstones\(db, tail->mark\.end_position/d
-s/^    if \(b->has_tombstones\) \/\*.*/    (void)es_head_set_tombstones;/
+s/^    if \(es_batch_has_tombstones\(b\)\) \/\*.*/    (void)es_head_set_tombstones;/
