@@ -4,7 +4,6 @@
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
-#define POLL_MS 100
 #define RELEASE_MS 1000 /* a process that exits waits no longer than this, since its lease expires anyway */
 
 int es_lease_find_node(esdb *db, uint64_t *out, struct esdb_error *err) {
@@ -65,8 +64,7 @@ int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: held by process %llu on %s, on node %016llx, for %llu ms more",
                            s->name, (unsigned long long)s->state.pid, s->state.host[0] ? s->state.host : "another host",
                            (unsigned long long)s->state.lease.node, (unsigned long long)left);
-        uint64_t most = deadline - now < left ? deadline - now : left;
-        es_sleep_ms(most < POLL_MS ? (int)most : POLL_MS);
+        es_sub_pause(s, deadline - now < left ? deadline - now : left);
         int rc = es_sub_load(s, err);
         if (rc < 0)
             return rc;

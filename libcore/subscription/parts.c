@@ -90,7 +90,7 @@ static int wait_part(esdb_subscription *s, uint32_t i, struct esdb_error *err) {
             return rc;
         if (es_sub_lease_guess(s, &part) > 0)
             return part_held(s, i, &part, err);
-        es_sleep_ms(left < 100 ? (int)left : 100);
+        es_sub_pause(s, left);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "format/system_streams.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/syntax/lexer.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/observe/spans.h"
@@ -264,6 +265,11 @@ static int settle(esdb *db, struct esdb_error *err) {
     return es_commit(db, es_head_appended(db), es_head_generation(db), err);
 }
 
+void es_sub_pause(const esdb_subscription *s, uint64_t most_ms) {
+    es_release_replaced(s->db);
+    es_sleep_ms(most_ms < POLL_MS ? (int)most_ms : POLL_MS);
+}
+
 /* Takes its lock byte, and checks that no other node holds it. */
 static int hold_here(esdb_subscription *s, uint64_t deadline, struct esdb_error *err) {
     if (!(s->db->flags & ESDB_APPEND))
@@ -275,7 +281,7 @@ static int hold_here(esdb_subscription *s, uint64_t deadline, struct esdb_error 
         uint64_t now = es_monotonic_ms();
         if (now >= deadline)
             return occupied(s, err);
-        es_sleep_ms(deadline - now < POLL_MS ? (int)(deadline - now) : POLL_MS);
+        es_sub_pause(s, deadline - now);
         rc = es_try_lock(s->db->lock, lock_byte(s));
     }
     if (rc < 0)

@@ -176,6 +176,10 @@ int es_sub_load(esdb_subscription *s, struct esdb_error *err);
 /* Likewise that of one of its parts, or of the whole (0). */
 int es_sub_load_state(const esdb_subscription *s, uint32_t part, struct es_sub_state *out, struct esdb_error *err);
 
+/* Sleeps briefly, and at most for most_ms, while another process holds the subscription. That can last for months, so it also
+ * closes the files that a scavenge has replaced. */
+void es_sub_pause(const esdb_subscription *s, uint64_t most_ms);
+
 /* The name of the stream of a part, or of the whole (0), in `room`. */
 struct esdb_text es_sub_stream(const esdb_subscription *s, uint32_t part, char room[FMT_STREAM_NAME_MAX + 1]);
 /* Returns one of the lock bytes of a name. */

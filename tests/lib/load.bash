@@ -184,6 +184,14 @@ is_idle() {
     awk '/^Name:.esdb-/ || /^State:.S/ || /^SigCgt:.*[4-7c-f]...$/ { n++ } END { exit n != 3 }' "/proc/$1/status"
 }
 
+# wait_until_polling PROCESS: waits until it is idle, and has then gone to sleep several times more, as a standby does.
+wait_until_polling() {
+    _sleeps_of() { awk '/^voluntary_ctxt_switches:/ { print $2 }' "/proc/$1/status"; }
+    _has_slept() { (($(_sleeps_of "$1") >= $2)); }
+    wait_for 60 is_idle "$1"
+    wait_for 60 _has_slept "$1" $(($(_sleeps_of "$1") + 3))
+}
+
 # flip FILE OFFSET: changes one byte, whatever it is.
 flip() {
     local byte

@@ -48,6 +48,23 @@ scavenge() {
     done
 }
 
+@test "standbys release replaced files, and take over afterwards" {
+    start out.holder esdb-tail s --name named
+    start out.part esdb-tail s --name parts --partition 1/1
+    for file in out.*; do wait_for 60 has_lines "$file" 4000; done
+    local holders=("${CLIENTS[@]}")
+    start next.named esdb-tail s --name named --wait
+    start next.part esdb-tail s --name parts --partition 1/1 --wait
+    local standbys=("${CLIENTS[@]:2}")
+    for pid in "${standbys[@]}"; do wait_until_polling "$pid"; done
+    scavenge
+    assert_releases "${standbys[@]}"
+    kill "${holders[@]}"
+    wait "${holders[@]}"
+    events 1 s 4000 | esdb-append -q
+    for file in next.*; do wait_for 60 grep -q '"version":4000' "$file"; done
+}
+
 @test "a subscriber releases the segment from which it has read an event again for a retry" {
     start out esdb-tail people --name retry --backoff 10ms --exec -- sh -c '[ "$ESDB_ATTEMPT" -ge 2 ] && cat'
     wait_for 60 has_lines out 1
