@@ -11,9 +11,14 @@
 
 #define NODE_CHECK_MS 100 /* a busy client does not cost the daemon a question for each request */
 
+/* All handles of this worker, including those that it has replaced and that only pinned requests still use. */
+static _Thread_local LIST_HEAD(handle_list, http_handle) handles;
+
 void sv_drop_handle(struct http_handle *h) {
     if (!h || --h->users > 0)
         return;
+    assert(h->worker == sv_this_worker());
+    LIST_REMOVE(h, link);
     esdb_access_close(h->access);
     esdb_close(h->db);
     free(h->scans);
@@ -59,6 +64,7 @@ static bool reopen(struct http_exchange *x, struct http_handle **own) {
         return sv_unavailable(&x->r, "%s", err.text);
     sv_drop_handle(own[s->index]);
     own[s->index] = memcpy(sv_alloc(sizeof h), &h, sizeof h);
+    LIST_INSERT_HEAD(&handles, own[s->index], link);
     return true;
 }
 
@@ -79,14 +85,27 @@ static bool holds_replaced_segment(struct http_handle *h) {
     return false;
 }
 
-void sv_release_replaced(struct http_handle **own) {
-    struct http_handle *h = *own;
-
+static void tend(struct http_handle *h) {
+    /* Its cursor advances only with a request, so it may still be in a replaced segment. The next request opens it again. */
+    if (h->access && holds_replaced_segment(h)) {
+        esdb_access_close(h->access);
+        h->access = NULL;
+    }
     es_release_replaced(h->db);
-    /* The cursor of h->access advances only with a request, so it may still be in a replaced segment. */
-    if (h->users == 1 && (es_check_directory(h->db, NULL) != 0 || holds_replaced_segment(h))) {
-        sv_drop_handle(h);
-        *own = NULL;
+    if (esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL)
+        esdb_shrink(h->db);
+}
+
+void sv_tend_handles(struct http_handle **own) {
+    for (struct http_handle *h = LIST_FIRST(&handles); h; h = LIST_NEXT(h, link))
+        tend(h);
+    for (size_t i = 0; i < HTTP_STORES_MAX; i++) {
+        struct http_handle *h = own[i];
+
+        if (h && h->users == 1 && (es_check_directory(h->db, NULL) != 0 || holds_replaced_segment(h))) {
+            sv_drop_handle(h);
+            own[i] = NULL;
+        }
     }
 }
 

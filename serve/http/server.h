@@ -107,6 +107,7 @@ struct http_peer {
 struct http_handle {
     esdb *db;
     struct http_worker *worker;
+    LIST_ENTRY(http_handle) link;
     unsigned generation, view, users;
     uint64_t log_seen_ns;     /* when log/ had changed, at the last look */
     struct es_guard guard;    /* for the appends of requests with a token */
@@ -303,8 +304,9 @@ void sv_wake_loop(void); /* for all threads */
 /* Sets x->handle and r->db, from the worker's own handles or a new one. False: the answer is a problem. */
 bool sv_open_handle(struct http_exchange *x, struct http_handle **own);
 void sv_drop_handle(struct http_handle *h); /* NULL is allowed */
-/* Between jobs: closes the files of a worker's handle that were replaced or deleted. May drop it and set *own to NULL. */
-void sv_release_replaced(struct http_handle **own);
+/* Between jobs: closes the replaced and deleted files of all handles that this worker has open, and shrinks their caches under
+ * memory pressure. May drop some of its own handles, and set them to NULL. */
+void sv_tend_handles(struct http_handle **own);
 
 /* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
 void sv_guard_appends(struct http_exchange *x);

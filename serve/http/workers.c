@@ -16,6 +16,7 @@
 #define READERS 8 /* more than processors, since they also wait for the disk, for jq and for a cluster's leader */
 #define HOLDERS 4 /* of subscriptions */
 #define TASK_MS 250
+#define TEND_MS 1000
 #define IMPORT_EVENTS 64 /* the library defers indexing from this size of a frame on */
 
 struct queue {
@@ -31,7 +32,7 @@ struct http_worker {
     struct http_handle *handles[HTTP_STORES_MAX];
     bool (*task)(bool is_last);
     uint64_t task_ms;
-    uint64_t tend_ms; /* when tend_handles() is due again */
+    uint64_t tend_ms; /* when sv_tend_handles() is due again */
 };
 
 struct http_pool {
@@ -286,19 +287,6 @@ static int take(struct http_worker *w, struct queue *jobs) {
     return count;
 }
 
-/* Closes the replaced files of this worker's handles, and shrinks their caches under memory pressure. */
-static void tend_handles(void) {
-    if (es_monotonic_ms() < self->tend_ms)
-        return;
-    self->tend_ms = es_monotonic_ms() + 1000;
-    for (size_t i = 0; i < HTTP_STORES_MAX; i++)
-        if (self->handles[i])
-            sv_release_replaced(&self->handles[i]);
-    for (size_t i = 0; esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL && i < HTTP_STORES_MAX; i++)
-        if (self->handles[i])
-            esdb_shrink(self->handles[i]->db);
-}
-
 static void *work(void *context) {
     self = context;
     for (;;) {
@@ -311,7 +299,10 @@ static void *work(void *context) {
             do_jobs(&jobs, (unsigned)count);
             give_back(&jobs);
         }
-        tend_handles();
+        if (es_monotonic_ms() >= self->tend_ms) {
+            self->tend_ms = es_monotonic_ms() + TEND_MS;
+            sv_tend_handles(self->handles);
+        }
         if (self->task && es_monotonic_ms() >= self->task_ms) {
             self->task = self->task(false) ? self->task : NULL;
             self->task_ms = es_monotonic_ms() + TASK_MS;

@@ -118,6 +118,26 @@ scavenge() {
     wait_for 60 has_events followed 4002
 }
 
+@test "the server releases replaced files of a handle that only a follower by address still uses" {
+    esdb-token keygen admin.key | xargs esdb-token trust
+    esdb-token issue --key admin.key --allow='*=*' >token
+    # shellcheck disable=SC2034 # for http()
+    TOKEN=$(<token)
+    start_server
+    start out.old env ESDB_TOKEN_FILE=token esdb-tail -S "$URL" s --from start
+    wait_for 60 has_lines out.old 4000
+    cp -p store/store.yaml copy.yaml
+    mv copy.yaml store/store.yaml # workers open new handles when they see this
+    sleep 1.5 # sleep: the server looks at that file once a second
+    expect 200 GET '/events?stream=s&count'
+    start out.new env ESDB_TOKEN_FILE=token esdb-tail -S "$URL" s --from start
+    wait_for 60 has_lines out.new 4000
+    scavenge
+    assert_releases "$SERVER"
+    events 1 s 4000 | esdb-append -q
+    for file in out.*; do wait_for 60 has_lines "$file" 4001; done
+}
+
 @test "a Store releases replaced files at its next call, and a handle keeps the events that it has lent out" {
     "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/released_files.py"
 }
