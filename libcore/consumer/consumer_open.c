@@ -49,16 +49,40 @@ static int make(struct es_consumer *c) {
 }
 
 /* Compares the requested selector with the recorded one. */
-static int compare(struct es_consumer *c, const struct esdb_subscription_info *info, bool *differ) {
+static int compare(struct es_consumer *c, bool *differ) {
     char *json;
     int rc;
 
     if ((rc = esdb_selector_write(c->o->query, &json, &c->err)) != 0)
         return rc;
-    *differ = !fmt_text_is(info->selector, json);
+    *differ = strcmp(c->sub->record.selector, json) != 0;
     free(json);
     return *differ && !c->o->change ? refuse(c, ES_REFUSED_SELECTOR, ESDB_EUSAGE, "exists with a different selector")
                                     : 0;
+}
+
+/* Notes the selector that this process has found or saved, before it waits for other holders. */
+static int note_selector(struct es_consumer *c) {
+    const struct esdb_subscription_info info = {.selector = fmt_text(c->sub->record.selector)};
+
+    return es_consumer_take_selector(c, &info);
+}
+
+/* A selector that was saved while this process waited is newer than its request. The handler must not get events that it has
+ * not asked for, and `change` was meant for the selector that was noted, so it must not undo a later deployment. */
+static int compare_after_waiting(struct es_consumer *c) {
+    bool differ = false;
+
+    if (!c->o->query || strcmp(c->selector, c->sub->record.selector) == 0)
+        return 0;
+
+    int rc = compare(c, &differ);
+
+    if (rc != 0 || !differ)
+        return rc;
+    return es_fail(&c->err, ESDB_EUSAGE,
+                   "%s: a different selector was saved while this process waited, and was not replaced: %s", c->o->name,
+                   c->sub->record.selector);
 }
 
 /* Checks that the subscription is partitioned as requested. If nothing was requested, joins an existing group. */
@@ -112,6 +136,8 @@ int es_consumer_take(struct es_consumer *c, int (*take)(esdb_subscription *s, in
     }
     if (es_consumer_stopped(c))
         return 0;
+    if (rc == 0)
+        rc = compare_after_waiting(c);
     if (rc == 0 && c->sub->state.lease.ms > 0 && c->hooks.keep_lease)
         rc = c->hooks.keep_lease(c->hooks.context, c->sub, &c->err);
     return rc;
@@ -151,7 +177,7 @@ int es_consumer_find(struct es_consumer *c, bool *differ) {
     if (rc == 0)
         rc = esdb_subscription_info(c->sub, &info, &c->err);
     if (rc == 0 && c->o->query)
-        rc = compare(c, &info, differ);
+        rc = compare(c, differ);
     if (rc == 0)
         rc = check_parts(c, &info);
     return rc != 0 ? rc : es_consumer_recall_link(c, &info);
@@ -166,6 +192,8 @@ static int begin(struct es_consumer *c) {
     divided = c->shared || c->o->partitions;
     if (rc == 0 && divided)
         rc = change(c, differ);
+    if (rc == 0)
+        rc = note_selector(c);
     if (rc == 0 && c->o->partitions > 0) { /* from the whole to the partition */
         esdb_subscription_close(c->sub);
         c->sub = NULL;
@@ -173,9 +201,11 @@ static int begin(struct es_consumer *c) {
     }
     if (rc == 0 && !c->shared)
         rc = hold(c);
-    if (rc == 0 && !divided && !es_consumer_stopped(c))
-        rc = change(c, differ);
-    return rc;
+    if (rc != 0 || divided || es_consumer_stopped(c))
+        return rc;
+    if (differ) /* another process may have made the same change meanwhile */
+        rc = compare(c, &differ);
+    return rc != 0 ? rc : change(c, differ);
 }
 
 /* Call once the subscription is held, so that a run that is refused changes nothing. */

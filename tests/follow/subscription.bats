@@ -268,6 +268,49 @@ esdb-tail: given:    {"streams":["s"],"types":["Odd"]}'
     wait_for 30 eval 'jq -e "select(.data.n == 1)" out >/dev/null'
 }
 
+# stand_by_during_change OPTION…: a standby for the type A, with those options, waits while the filter becomes $saved. Then an event
+# of each type is appended, and the standby takes over. Sets $status.
+stand_by_during_change() {
+    local holder standby
+    esdb-sub remove a 2>/dev/null || true
+    follow --name a s --from end -t "${first:-A}" "${parts[@]}"
+    holder=$tail
+    wait_for 60 is_idle "$holder"
+    esdb-tail --name a s -t A --wait --once "${parts[@]}" "$@" >taken 2>refusal &
+    standby=$!
+    wait_until_polling "$standby"
+    kill -STOP "$standby"
+    kill "$holder"
+    wait "$holder"
+    esdb-tail --name a s -t "$saved" --change --once "${parts[@]}"
+    printf '{"event_type":"%s"}\n' A B | esdb-append -q s
+    kill -CONT "$standby"
+    status=0
+    wait "$standby" || status=$?
+}
+
+@test "a standby is refused if another selection was saved while it waited, even with --change" {
+    local saved=B parts=() change
+    for change in '' --change; do
+        stand_by_during_change $change
+        assert_equal "$status $(cat taken)" '2 '
+        grep -q 'different selector' refusal
+        assert_equal "$(esdb-tail --name a --once | jq -r .event_type)" B
+    done
+    grep -q 'was saved while this process waited' refusal
+    parts=(--partition 1/1)
+    stand_by_during_change
+    assert_equal "$status $(cat taken)" '2 '
+}
+
+@test "a standby with --change takes over if its own selection was saved while it waited, or none" {
+    local first=B saved parts=()
+    for saved in A B; do
+        stand_by_during_change --change
+        assert_equal "$status $(jq -r .event_type taken) $(cat refusal)" '0 A '
+    done
+}
+
 @test "--from start, end, a position, a time; later it counts with --change only" {
     events 5 s | esdb-append -q
     sleep 0.01 # sleep: the clock moves on
