@@ -93,11 +93,17 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     int rc = open_or_create(n, q, err);
     if (rc < 0)
         return rc;
+    char *found = strdup(n->sub->record.selector);
+    if (!found)
+        return es_fail(err, -ENOMEM, "%s", n->sub->name);
     n->sub->is_of_fold = true;
     rc = wait_out_lease(n, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
-    return rc == 0 ? choose_selector(n, q, anew, err) : rc;
+    if (rc == 0) /* a selector that was saved during the wait is newer than this request, so it is not replaced */
+        rc = choose_selector(n, q, anew && fmt_text_is(n->info.selector, found), err);
+    free(found);
+    return rc;
 }
 
 /* ---- the state ---- */

@@ -43,6 +43,9 @@ class Checkpoint:
         call(c.subscription_info, self._native, info)
         return info
 
+    def _saved_selector(self) -> str:
+        return c.bytes_of(self._describe().selector).decode()
+
     def _hold(self) -> None:
         """A lease of another node that seems to have expired must be watched for its whole length."""
         c.subscription_set_lease(self._native, self._options.lease_ms)
@@ -67,10 +70,13 @@ class Checkpoint:
             raise UsageError(f"{name}: is partitioned, so one bookmark cannot say where it continues")
         selector = c_char_p()
         call(c.selector_write, self._options.query, selector)
-        self._has_other_selector = c.take(selector) != c.bytes_of(self._describe().selector).decode()
-        if self._has_other_selector and not may_change:
+        wanted, found = c.take(selector), self._saved_selector()
+        if found != wanted and not may_change:
             raise UsageError(f"{name}: exists with a different selector; rebuild with after=None, or pass change=True")
         self._hold()
+        if self._saved_selector() not in (wanted, found):
+            raise UsageError(f"{name}: a different selector was saved while this process waited, and was not replaced")
+        self._has_other_selector = self._saved_selector() != wanted
 
     def begin_at(self, position: int) -> None:
         if not self._native:

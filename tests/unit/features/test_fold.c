@@ -1,6 +1,11 @@
 /* Folds: the state is the same with and without snapshots at any version, forwards and merged, per stream and alone,
  * while streams are truncated, deleted and recreated. Also compares snapshots with a model. */
+#include <pthread.h>
+
+#include "libcore/os/calls.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/one_event.h"
+#include "libcore/subscription/subscription.h"
 #include "tests/unit/store_fixture.h"
 
 #define STREAMS 4
@@ -380,6 +385,61 @@ static void test_erased_while_projected(void **unused) {
     test_store_close(&s);
 }
 
+/* Returns how often the main thread has gone to sleep. */
+static unsigned long count_sleeps(void) {
+    static const char key[] = "voluntary_ctxt_switches:";
+    FILE *file = fopen("/proc/self/status", "re");
+    char line[256];
+    unsigned long count = 0;
+    while (fgets(line, sizeof line, file))
+        if (fmt_begins(line, key))
+            count = strtoul(line + sizeof key, NULL, 10);
+    fclose(file);
+    return count;
+}
+
+struct changer {
+    esdb_subscription *held;
+    struct esdb_query query;
+    int rc;
+};
+
+/* Changes the selector once the main thread polls for the subscription, and gives that up. */
+static void *change_and_leave(void *context) {
+    struct changer *c = context;
+    for (const unsigned long before = count_sleeps(); count_sleeps() < before + 6;)
+        es_sleep_ms(20);
+    c->rc = esdb_subscription_change(c->held, &c->query, 0, NULL);
+    esdb_subscription_close(c->held);
+    return NULL;
+}
+
+static void test_selector_saved_during_the_wait_is_not_replaced(void **unused) {
+    struct esdb_fold_options o = {.kind = ESDB_FOLD_SUM, .program = test_text(".data")};
+    const struct esdb_text a = test_text("a"), b = test_text("b");
+    const struct esdb_query q = es_stream_query(&a, 0);
+    struct changer c = {.query = es_stream_query(&b, 0)};
+    struct esdb_error err = {0};
+    struct test_store s;
+    pthread_t thread;
+    esdb_fold *f;
+    (void)unused;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    esdb *other = test_open(s.path, ESDB_APPEND);
+    assert_done(es_sub_create_projection(other, test_text("sum"), &q, &c.held, &err), &err);
+    assert_done(esdb_subscription_hold(c.held, 0, &err), &err);
+    assert_done(esdb_fold_open(&o, &f, &err), &err);
+    assert_int_equal(pthread_create(&thread, NULL, change_and_leave, &c), 0);
+    const int rc = esdb_fold_continue(f, s.db, test_text("sum"), &q, true, -1, &err);
+    pthread_join(thread, NULL);
+    assert_int_equal(c.rc, 0);
+    assert_int_equal(rc, ESDB_EUSAGE);
+    assert_non_null(strstr(err.text, "different selector"));
+    esdb_fold_close(f);
+    esdb_close(other);
+    test_store_close(&s);
+}
+
 /* Links and projections rely on this between their last look and their append. */
 static void test_copies_are_not_appended_after_an_erasure(void **unused) {
     struct esdb_error err = {0};
@@ -439,6 +499,7 @@ int main(void) {
         cmocka_unit_test(test_random_snapshots),
         cmocka_unit_test(test_states_come_back),
         cmocka_unit_test(test_erased_while_projected),
+        cmocka_unit_test(test_selector_saved_during_the_wait_is_not_replaced),
         cmocka_unit_test(test_copies_are_not_appended_after_an_erasure),
     };
     test_seed();
