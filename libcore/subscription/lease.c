@@ -4,7 +4,8 @@
 #include "libcore/os/calls.h"
 #include "libcore/subscription/subscription.h"
 
-#define RELEASE_MS 1000 /* a process that exits waits no longer than this, since its lease expires anyway */
+#define WATCH_SLACK_MS 1000 /* so that the lease ends before the wait for it does */
+#define RELEASE_MS 1000     /* a process that exits waits no longer than this, since its lease expires anyway */
 
 int es_lease_find_node(esdb *db, uint64_t *out, struct esdb_error *err) {
     struct es_raft_state raft = {0};
@@ -53,6 +54,17 @@ uint64_t es_sub_lease_rest(const struct es_sub_state *state) {
 
 uint64_t es_sub_lease_guess(const esdb_subscription *s, const struct es_sub_state *state) {
     return is_foreign(s, state) ? es_sub_lease_rest(state) : 0;
+}
+
+struct es_wait es_sub_lease_watch_begin(uint64_t left_ms) {
+    struct es_wait w = es_wait_begin(left_ms + WATCH_SLACK_MS);
+    w.is_fixed = true;
+    w.notice = ES_TELL_ONLY_A_PERSON;
+    return w;
+}
+
+bool es_sub_lease_watch_goes_on(const esdb_subscription *s, const struct es_wait *w) {
+    return es_wait_goes_on(w, "%s: the lease of another host may not have expired yet", s->name);
 }
 
 int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error *err) {

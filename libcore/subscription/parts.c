@@ -83,15 +83,17 @@ static int part_held(const esdb_subscription *s, uint32_t i, const struct es_sub
 /* Waits for a lease of a partition on another node as for one of the whole. */
 static int wait_part(esdb_subscription *s, uint32_t i, struct esdb_error *err) {
     struct es_sub_state part;
-    for (;;) {
-        int rc = es_sub_load_state(s, i, &part, err);
-        uint64_t left = rc < 0 ? 0 : es_sub_lease_left(s, i, &part);
-        if (left == 0)
-            return rc;
-        if (es_sub_lease_guess(s, &part) > 0)
+    int rc = es_sub_load_state(s, i, &part, err);
+    uint64_t left = rc < 0 ? 0 : es_sub_lease_left(s, i, &part);
+    const struct es_wait wait = es_sub_lease_watch_begin(left);
+    while (left > 0) {
+        if (es_sub_lease_guess(s, &part) > 0 || !es_sub_lease_watch_goes_on(s, &wait))
             return part_held(s, i, &part, err);
         es_sub_pause(s, left);
+        rc = es_sub_load_state(s, i, &part, err);
+        left = rc < 0 ? 0 : es_sub_lease_left(s, i, &part);
     }
+    return rc;
 }
 
 int es_sub_parts_hold(esdb_subscription *s, struct esdb_error *err) {

@@ -440,10 +440,13 @@ int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_e
 static int hold_shortly(esdb_subscription *s, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = hold_here(s, 0, &why);
-    uint64_t wait_ms = rc == ESDB_EUNAVAILABLE ? es_sub_lease_left(s, s->part, &s->state) : 0;
-    if (wait_ms > 0 && !es_sub_lease_guess(s, &s->state)) {
+    const uint64_t left_ms = rc == ESDB_EUNAVAILABLE ? es_sub_lease_left(s, s->part, &s->state) : 0;
+    const struct es_wait wait = es_sub_lease_watch_begin(left_ms);
+    bool goes_on = left_ms > 0 && !es_sub_lease_guess(s, &s->state);
+    while (goes_on && rc == ESDB_EUNAVAILABLE) {
+        goes_on = es_sub_lease_watch_goes_on(s, &wait);
         why = (struct esdb_error){0};
-        rc = hold_here(s, es_monotonic_ms() + wait_ms + POLL_MS, &why);
+        rc = hold_here(s, es_monotonic_ms() + POLL_MS, &why);
     }
     return es_pass_on(err, rc, &why);
 }

@@ -16,6 +16,7 @@
 #define ES_SUBSCRIPTION_H
 
 #include "format/text/compare.h"
+#include "libcore/base/wait.h"
 #include "libcore/files/handle.h"
 #include "libcore/subscription/lease.h"
 #include "libcore/subscription/park_mode.h"
@@ -253,6 +254,11 @@ uint64_t es_sub_lease_guess(const esdb_subscription *s, const struct es_sub_stat
 
 /* The same, even for a lease of this node. */
 uint64_t es_sub_lease_rest(const struct es_sub_state *state);
+
+/* A lease that seems to have expired must be watched for its whole length, which can be an hour. So that is a wait as in
+ * base/wait.h, in which a tool notices signals and feeds its watchdog. */
+struct es_wait es_sub_lease_watch_begin(uint64_t left_ms);
+bool es_sub_lease_watch_goes_on(const esdb_subscription *s, const struct es_wait *w);
 
 /* ESDB_EUNAVAILABLE: another node's lease lasts until `deadline` at least; the holder is named. */
 int es_sub_lease_wait(esdb_subscription *s, uint64_t deadline, struct esdb_error *err);

@@ -160,3 +160,32 @@ ds() {
     set_clock a $((80 * 3600))
     assert_equal "$(ds GET day)" 404
 }
+
+# If the leader's clock is behind, the lease of another host seems to have expired, so it must be watched for its whole length.
+@test "a change that watches the lease of a partition or a group is made when that expires, and a signal ends the wait" {
+    clock=nodes
+    set_clock nodes -86400
+    cluster_start a b
+    esdb-append -S a -q --timeout 30s -t Old --no-data s
+    local name lease options holder changer
+    for name in partition-1h group-1h partition-2s; do
+        lease=${name#*-} options=(--name "$name" --group)
+        [[ $name == group* ]] || options=(--name "$name" --partition 1/1)
+        esdb-tail -S a s "${options[@]}" --from start --lease "$lease" >"$name" 3>&- 4>&- &
+        holder=$!
+        wait_for 60 grep -q Old "$name"
+        kill -KILL "$holder"
+        wait "$holder" || true
+        esdb-read -S b --consistent s >/dev/null
+        esdb-tail -S b s -t New --change "${options[@]}" 3>&- 4>&- &
+        changer=$!
+        if [ "$lease" = 1h ]; then
+            wait_until_polling "$changer"
+        else
+            wait_for 60 eval "esdb-sub info -S b $name --json | grep -q New"
+        fi
+        kill "$changer"
+        wait_for 60 has_ended "$changer"
+        [ "$lease" = 2s ] || esdb-sub info -S b "$name" --json | jq_true '.selector == {"streams":["s"]}'
+    done
+}
