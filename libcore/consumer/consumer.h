@@ -71,6 +71,7 @@ struct es_consumer {
         char name[ESDB_LINK_NAME_MAX + 1]; /* "": none */
         uint64_t created_us;               /* of the newest link of that name that it knows; 0: none */
         uint64_t checked;                  /* no newer one was created before this position */
+        uint64_t read_end;                 /* after the last copy that this process has read; 0: none */
         bool is_unsaved;                   /* the subscription has yet to note it in place of an earlier one */
     } link;
 

@@ -41,7 +41,8 @@ struct es_link_checkpoint {
     char host[65]; /* of the runner; "": none */
     uint64_t pid;
     uint64_t node, lease_ms; /* in a replicated store: the runner's raft id, and its lease from this event on */
-    bool repeats_nothing;    /* the link began after all that an earlier one of its name has copied */
+    bool repeats_nothing;    /* the link began where an earlier one of its name, which has made copies, had stopped */
+    bool leaves_gap;         /* it began after sources that the earlier one had not reached */
     bool is_lost;            /* by a restore or by damage: `position` is unknown */
 };
 
@@ -66,6 +67,11 @@ static inline bool es_link_exists(const esdb_link *l) {
 /* Returns whether a runner should serve the link. */
 static inline bool es_link_is_started(const esdb_link *l) {
     return l->record.program.at && (l->record.kind == ES_LINK_CREATED || l->record.kind == ES_LINK_STARTED);
+}
+
+/* Returns whether the link may copy sources again that an earlier one of its name has copied. */
+static inline bool es_link_may_repeat(const esdb_link *l) {
+    return l->record.first_copy > 0 && !l->checkpoint.repeats_nothing && !l->checkpoint.leaves_gap;
 }
 
 /* ---- link_record.c ---- */

@@ -78,11 +78,14 @@ static int add_creation(esdb *db, esdb_batch *b, struct esdb_error *err) {
 static int decide_create(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err) {
     const struct creation *c = context;
     const struct esdb_link_definition *d = c->definition;
+    const bool leaves_gap = es_link_first_left_out(l, d) < d->start;
+    const bool follows_copies = d->program.at && l->checkpoint.next_copy > 0;
     const struct es_link_checkpoint first = {.position = d->start,
                                              .next_copy = l->checkpoint.next_copy,
                                              .next_skip = l->checkpoint.next_skip,
-                                             .repeats_nothing = d->program.at && l->checkpoint.next_copy > 0 &&
-                                                                !es_link_may_copy_again(l, d)};
+                                             .repeats_nothing =
+                                                 follows_copies && !leaves_gap && !es_link_may_copy_again(l, d),
+                                             .leaves_gap = leaves_gap};
     const struct es_link_record record = {.kind = ES_LINK_CREATED,
                                           .selector = fmt_text(c->selector),
                                           .program = d->program,

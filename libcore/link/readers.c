@@ -146,8 +146,7 @@ int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_
     return rc < 0 ? es_pass_on(err, rc, &why) : rc;
 }
 
-struct esdb_query es_selection_with_hidden(const struct es_named_reader *reader) {
-    const struct esdb_query *selection = reader->selection;
+struct esdb_query es_selection_with_hidden(const struct esdb_query *selection) {
     struct esdb_query q = *selection;
     q.select = (struct esdb_text){0};
     if (selection->flags & ESDB_UPCAST || (selection->select.at && selection->flags & ESDB_INVERT)) {

@@ -44,8 +44,8 @@ int es_find_selected_stream(const struct esdb_query *selection, struct esdb_text
 int es_first_selected(esdb *db, const struct esdb_query *selection, struct esdb_text stream, uint64_t *position,
                       struct esdb_error *err);
 
-/* Returns the reader's selection with deleted and truncated events. It does not start jq, which a server leaves to its tools,
+/* Returns the selection with deleted and truncated events. It does not start jq, which a server leaves to its tools,
  * so what only jq could rule out counts as selected. */
-struct esdb_query es_selection_with_hidden(const struct es_named_reader *reader);
+struct esdb_query es_selection_with_hidden(const struct esdb_query *selection);
 
 #endif

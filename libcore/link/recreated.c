@@ -1,12 +1,15 @@
 /* recreated.c: see recreated.h. */
 #include "libcore/link/recreated.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "format/text/json_path.h"
+#include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/link/link.h"
 #include "libcore/link/reader_advice.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 
 struct recreation {
@@ -40,7 +43,7 @@ static bool has_first_copy(const esdb_link *l) {
 static int find_passed_copy(const struct recreation *r, const struct es_named_reader *reader, struct esdb_error *err) {
     const esdb_link *l = r->earlier;
     const uint64_t end = reader->is_running ? UINT64_MAX : reader->position;
-    struct esdb_query q = es_selection_with_hidden(reader);
+    struct esdb_query q = es_selection_with_hidden(reader->selection);
     uint64_t position;
     q.from_position = reader->start > r->definition->start ? reader->start : r->definition->start;
     if (reader->kind == ES_READER_VIEW || end <= q.from_position)
@@ -55,14 +58,114 @@ static int find_passed_copy(const struct recreation *r, const struct es_named_re
 static void warn_of_repeats(const esdb_link *l, const struct es_named_reader *reader) {
     char advice[ES_WARNING_ROOM];
     if (reader->kind == ES_READER_SUBSCRIPTION)
-        snprintf(advice, sizeof advice,
-                 "reset what it has built; or, to skip all that waits for it, even new events, stop it until the link "
-                 "has caught up, and run: esdb-sub seek -S %s %s end",
-                 ES_SHELL_WORD(esdb_path(l->db)), ES_SHELL_OPERAND(reader->name));
+        snprintf(
+            advice, sizeof advice,
+            "reset what it has built; or, unless its program saves a bookmark of its own, skip all that waits for it, "
+            "even new events: stop it until the link has caught up, and run: esdb-sub seek -S %s %s end",
+            ES_SHELL_WORD(esdb_path(l->db)), ES_SHELL_OPERAND(reader->name));
     else
         es_advise_redefining(l->db, reader, "the same options", advice);
     es_warn(ES_WARN_AFFECTED_CONSUMERS, "%s: the link copies its sources again, so %s %s may get them twice; %s",
             l->name, reader->noun, reader->name, advice);
+}
+
+/* ---- events that readers never get ---- */
+
+/* Like the lag of a link, this counts sources that its --select would have rejected. What cannot be read may be a source too. */
+uint64_t es_link_first_left_out(const esdb_link *earlier, const struct esdb_link_definition *d) {
+    const struct esdb_bookmark from = {.position = earlier->checkpoint.position,
+                                       .checked = earlier->checkpoint.checked};
+    esdb_selector *selector;
+    esdb_cursor *sources = NULL;
+    struct esdb_event e;
+    if (!earlier->record.program.at || !d->program.at || from.position >= d->start)
+        return d->start;
+    if (esdb_selector_read(earlier->record.selector, &selector, NULL) != 0)
+        return from.position;
+    struct esdb_query q = *esdb_selector_query(selector);
+    q.select = (struct esdb_text){0};
+    q.to_position = d->start - 1;
+    q.flags |= ES_OMITS_SILENTLY;
+    int rc = esdb_cursor_resume(earlier->db, &q, &from, 0, &sources, NULL);
+    if (rc == 0)
+        rc = esdb_cursor_next(sources, &e, NULL);
+    esdb_cursor_close(sources);
+    esdb_selector_close(selector);
+    if (rc == ESDB_END)
+        return d->start;
+    return rc == 0 ? e.position : from.position;
+}
+
+/* Returns the position of the source of the copy at this position, or 0 if that is unknown. */
+static uint64_t source_of_copy(const esdb_link *l, uint64_t position) {
+    struct esdb_query q = es_stream_query(&l->stream[ES_LINK_COPIES], ES_WITH_HIDDEN | ES_OMITS_SILENTLY);
+    struct esdb_event e;
+    esdb_cursor *c = NULL;
+    uint64_t source = 0;
+    q.from_position = q.to_position = position;
+    if (esdb_cursor_resume(l->db, &q, NULL, 0, &c, NULL) == 0 && esdb_cursor_next(c, &e, NULL) == 0)
+        (void)es_json_number(fmt_json_get(e.metadata, ES_LINK_ORIGIN_KEY), "position", &source);
+    esdb_cursor_close(c);
+    return source;
+}
+
+int es_link_find_deleted_copy(const esdb_link *l, const struct esdb_query *selection, uint64_t from, uint64_t *source,
+                              struct esdb_error *err) {
+    const struct esdb_text copies = l->stream[ES_LINK_COPIES];
+    struct esdb_query q = es_selection_with_hidden(selection);
+    struct es_event_trace last;
+    uint64_t position;
+    if (l->record.first_copy == 0 ||
+        (es_stream_trace(l->db, copies, l->record.first_copy - 1, &last, NULL) == 0 && last.position < from))
+        return ESDB_END;
+    *source = 0;
+    if (!has_first_copy(l)) /* scavenged copies cannot be ruled out */
+        return es_find_selected_stream(&q, copies, err);
+    q.from_position = from;
+    q.to_version = l->record.first_copy - 1;
+    const int rc = es_first_selected(l->db, &q, copies, &position, err);
+    if (rc == 0)
+        *source = source_of_copy(l, position);
+    return rc;
+}
+
+static void advise_starting_at(const esdb_link *l, uint64_t position, char advice[ES_WARNING_ROOM]) {
+    snprintf(
+        advice, ES_WARNING_ROOM,
+        "to copy them, run: esdb-link delete --with-stream -S %s %s; then create it again with --from pos:%" PRIu64,
+        ES_SHELL_WORD(esdb_path(l->db)), ES_SHELL_OPERAND(l->name), position);
+}
+
+static void warn_of_gap(const struct recreation *r) {
+    const uint64_t first = es_link_first_left_out(r->earlier, r->definition);
+    char advice[ES_WARNING_ROOM];
+    if (first == r->definition->start)
+        return;
+    advise_starting_at(r->earlier, first, advice);
+    es_warn(ES_WARN_AFFECTED_CONSUMERS,
+            "%s: the earlier link had not copied its sources from position %" PRIu64
+            " on, and this one begins at %" PRIu64 "; %s",
+            r->earlier->name, first, r->definition->start, advice);
+}
+
+/* A running reader is ahead of its checkpoint, so only a person is told of it. Returns 0 if it has warned, ESDB_END, or an error. */
+static int warn_of_lost_copies(const struct recreation *r, const struct es_named_reader *reader,
+                               struct esdb_error *err) {
+    char advice[ES_WARNING_ROOM];
+    uint64_t source = 0;
+    if (!r->definition->program.at || reader->kind == ES_READER_VIEW || (reader->is_running && !es_is_watched()))
+        return ESDB_END;
+    const int rc = es_link_find_deleted_copy(r->earlier, reader->selection, reader->position, &source, err);
+    if (rc != 0)
+        return rc;
+    source = source > 0 ? source : r->earlier->record.start;
+    if (source >= r->definition->start) /* they are copied again */
+        return ESDB_END;
+    advise_starting_at(r->earlier, source, advice);
+    es_warn(ES_WARN_AFFECTED_CONSUMERS,
+            "%s: %s %s may miss events whose copies were deleted before it had processed them; %s", r->earlier->name,
+            reader->noun, reader->name, advice);
+    return 0;
 }
 
 /* ---- readers that keep the earlier selection ---- */
@@ -136,7 +239,7 @@ static void warn_of_selection(const struct recreation *r, const struct es_named_
             reader->kind == ES_READER_SUBSCRIPTION ? effect_on_subscription(r) : "");
 }
 
-/* ---- both ---- */
+/* ---- all readers ---- */
 
 static int warn_if_affected(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
     const struct recreation *r = context;
@@ -146,6 +249,8 @@ static int warn_if_affected(const void *context, const struct es_named_reader *r
     int rc = r->copies_again ? find_passed_copy(r, reader, err) : ESDB_END;
     if (rc == 0)
         warn_of_repeats(r->earlier, reader);
+    if (rc == ESDB_END)
+        rc = warn_of_lost_copies(r, reader, err);
     if (rc != ESDB_END)
         return rc;
     rc = find_earlier_selection(r, reader, err);
@@ -160,5 +265,6 @@ void es_warn_of_recreated_link(const esdb_link *earlier, const struct esdb_link_
         return;
     const struct recreation r = {earlier, d, selector, es_link_may_copy_again(earlier, d)};
     const struct es_reader_visit visit = {earlier->db, earlier->stream[ES_LINK_COPIES], warn_if_affected, &r};
+    warn_of_gap(&r);
     es_visit_readers(&visit, fmt_text(earlier->name));
 }

@@ -25,7 +25,7 @@ static bool is_worth_naming(const struct es_named_reader *reader) {
 /* The checkpoint is read after the events were hidden, so what was processed meanwhile does not count. */
 static int warn_if_behind(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
     const struct hidden *h = context;
-    struct esdb_query q = es_selection_with_hidden(reader);
+    struct esdb_query q = es_selection_with_hidden(reader->selection);
     uint64_t position = 0;
     if (!is_worth_naming(reader))
         return 0;

@@ -7,7 +7,7 @@ affects() {
     run_split "$2" --strict "${@:3}"
     echo "$stderr" >warnings
     local named
-    named=$(sed -E 's/.*(: |, so )((subscription|projection|link) .*) (selects|excludes|has a|may get|keeps) .*\[affected-consumers\]$/\2/' warnings)
+    named=$(sed -E 's/.*(: |, so )((subscription|projection|link) .*) (selects|excludes|has a|may get|may miss|keeps|cannot go on,) .*\[affected-consumers\]$/\2/' warnings)
     assert_equal "$status $(paste -sd, <<<"$named")" "0 $1"
 }
 
