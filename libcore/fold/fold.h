@@ -219,6 +219,18 @@ int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, str
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
                             struct esdb_error *err);
 
+/* A run of a projection that has continued a saved state. */
+struct es_fold_run {
+    uint64_t saved, passed; /* `position` and `passed` of struct es_projection, before the run */
+    bool has_copies;        /* the saved state may include copies of links */
+    bool will_save;
+};
+
+/* Warns if a link that it reads has been deleted with its stream since that state was saved, unless another link has taken over
+ * exactly where the projection had stopped. */
+int es_fold_check_links(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct es_fold_run *run,
+                        struct esdb_error *err);
+
 /* ---- jq ---- */
 
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err);

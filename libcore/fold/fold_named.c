@@ -45,6 +45,7 @@ struct named {
     uint64_t delivered;   /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
     bool is_new;          /* this call has created the subscription */
     bool is_kept;         /* a saved state was loaded */
+    bool has_copies;      /* that state may include copies of links */
     const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
 };
 
@@ -145,6 +146,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         return 0;
     }
     n->is_kept = true;
+    n->has_copies = n->made.sources.count > 0 || n->made.sources.is_any;
     if (!es_json_number(e->data, "delivered", &n->delivered))
         n->delivered = UINT64_MAX;
     es_buffer_clear(&n->fold->saved_state);
@@ -338,16 +340,21 @@ static int save_first(struct named *n, bool is_partial, struct esdb_error *err) 
 
 /* Saves a state that was continued. Version 1.2 discards a state that is older than any change of a schema, so such a state is
  * saved even without new events. */
-static int save_continued(struct named *n, struct esdb_error *err) {
+static int save_continued(struct named *n, bool wants_warnings, struct esdb_error *err) {
     enum es_schema_difference schemas;
-    const int rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
+    int rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
     if (rc != 0)
         return rc;
     /* If they have changed since the state was loaded, its new position could hide that from later runs. */
     if (schemas == ES_SCHEMAS_DIFFERENT)
         return FOLD_AGAIN;
     const bool is_due = n->fold->state[0].events > 0 || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
-    return is_due ? save(n, n->sub->record.made_since, err) : 0;
+    const struct es_fold_run run = {n->made.position, n->made.passed, n->has_copies, is_due};
+    if (wants_warnings)
+        rc = es_fold_check_links(n->fold, n->db, n->made.query, &run, err);
+    if (rc != 0 || !is_due || es_fold_is_refused())
+        return rc;
+    return save(n, n->sub->record.made_since, err);
 }
 
 static int go_on(struct named *n, struct esdb_error *err) {
@@ -372,8 +379,8 @@ static int go_on(struct named *n, struct esdb_error *err) {
     if (es_fold_is_refused())
         return 0;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
-    rc = n->is_kept ? save_continued(n, err) : save_first(n, is_partial, err);
-    if (rc != 0)
+    rc = n->is_kept ? save_continued(n, wants_warnings, err) : save_first(n, is_partial, err);
+    if (rc != 0 || es_fold_is_refused())
         return rc;
     es_fold_hint_at_init(f, n->name, n->saved_init, n->is_kept);
     return esdb_subscription_save(n->sub, f->end, &counts, ESDB_SAVE_LAZY, err);

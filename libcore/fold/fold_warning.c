@@ -1,6 +1,7 @@
 /* fold_warning.c: results that are a fair answer for some users and a wrong one for others, which the fold cannot tell apart. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
@@ -10,7 +11,12 @@
 #include "libcore/filter/stream_filter.h"
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/link/link.h"
+#include "libcore/link/readers.h"
+#include "libcore/link/recreated.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/store/range_check.h"
@@ -215,4 +221,82 @@ int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, 
     range.as_of = f->end - 1;
     const int rc = warn_of_range(f, db, &range, check, err);
     return rc < 0 ? rc : warn_of_deletions(f, db, &range, err);
+}
+
+/* ---- links that were deleted with their copies while a projection read them ---- */
+
+#define LINK_ADVICE "create the link again with an earlier --from; " IF_INTENDED
+
+/* A gap or a repetition does no harm until the state is saved, and later runs could not tell of it after that. */
+static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_query *q, const struct es_fold_run *run,
+                        struct esdb_error *err) {
+    const bool has_gap = es_link_exists(l) && l->checkpoint.leaves_gap;
+    const bool may_repeat = es_link_exists(l) && es_link_may_repeat(l);
+    const char *effect = NULL, *advice = "--change starts over from the copies that exist now; " IF_INTENDED;
+    struct esdb_error what = {0};
+    uint64_t source;
+    const int rc = may_repeat ? ESDB_END : es_link_find_deleted_copy(l, q, run->passed, &source, err);
+    if (rc < 0)
+        return rc;
+    if (rc == 0) {
+        effect = "the projection misses events whose copies were deleted before it had folded them";
+        advice = LINK_ADVICE;
+    } else if (run->will_save && has_gap) {
+        effect = "was created again, and the projection misses events that the earlier link had not copied";
+        advice = LINK_ADVICE;
+    } else if (run->will_save && run->has_copies && may_repeat) {
+        effect = "was created again, so the projection may count its sources twice";
+    } else if (run->will_save && run->has_copies && !es_link_exists(l)) {
+        effect = "was deleted, but the projection's state still includes its copies";
+    }
+    if (!effect)
+        return 0;
+    es_fail_stream(&what, ESDB_EINCOMPLETE, l->stream[ES_LINK_COPIES], "%s", effect);
+    warn(f, ES_WARN_SAVED_STATE, &what, advice);
+    return 0;
+}
+
+static int check_link(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
+                      const struct es_fold_run *run, struct esdb_error *err) {
+    esdb_link *l;
+    uint64_t earlier_begin, begin;
+    int rc = es_stream_find_begin(db, stream, run->saved, &earlier_begin, err);
+    if (rc == 0)
+        rc = es_stream_find_begin(db, stream, f->end, &begin, err);
+    if (rc != 0 || earlier_begin >= begin)
+        return rc;
+    rc = es_link_load(db, fmt_name_after(stream, FMT_LINK_PREFIX), &l, err);
+    if (rc != 0)
+        return rc;
+    rc = warn_of_link(f, l, q, run, err);
+    esdb_link_close(l);
+    return rc;
+}
+
+static bool may_select_copies(const struct esdb_query *q) {
+    bool may = q->flags & ESDB_WITH_SYSTEM;
+    for (size_t i = 0; i < q->stream_count; i++)
+        may |= fmt_is_system(q->streams[i]);
+    return may;
+}
+
+int es_fold_check_links(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct es_fold_run *run,
+                        struct esdb_error *err) {
+    struct esdb_text *streams;
+    size_t count;
+    if (!run->has_copies && !may_select_copies(q))
+        return 0;
+    int rc = es_stream_names(db, FMT_TEXT(FMT_LINK_DEFINITION_PREFIX), &streams, &count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; rc >= 0 && i < count; i++) {
+        char room[FMT_NAME_ROOM];
+        const struct esdb_text name = fmt_name_after(streams[i], FMT_LINK_DEFINITION_PREFIX);
+        const struct esdb_text copies = fmt_name_join(room, FMT_LINK_PREFIX, name);
+        rc = es_find_selected_stream(q, copies, err);
+        if (rc == 0)
+            rc = check_link(f, db, copies, q, run, err);
+    }
+    free(streams);
+    return rc < 0 ? rc : 0;
 }

@@ -65,6 +65,114 @@ copy_and_fold() {
     done
 }
 
+@test "sources that neither link copies are named, to its readers too, and the advice copies them" {
+    copy_and_fold
+    delivered mailer --link l
+    add 1 s 3
+    esdb-link delete --with-stream l
+    esdb-link create --strict l s --jq . --from end 2>warnings
+    advises 'had not copied its sources' "--from pos:$(esdb-read s | jq .position | tail -n 1) "
+    run -9 esdb-tail --strict --name mailer --once
+    assert_output --partial 'misses events that were never copied'
+    run_advice 'had not copied its sources'
+    affects '' esdb-link create l s --jq . --from "$(grep -o 'pos:[0-9]*' warnings)"
+    esdb-link run --once
+    assert_equal "$(delivered mailer --strict), $(total)" '3, 6'
+}
+
+@test "a gap stops a strict projection, and a strict subscription even if the earlier link has made no copy" {
+    esdb-link create never s --jq .
+    delivered mailer --link never
+    esdb-link stop never
+    copy_and_fold
+    add 1 s 3
+    for link in l never; do
+        esdb-link delete --with-stream "$link"
+        esdb-link create "$link" s --jq . --from end
+    done
+    add 1 s 4
+    esdb-link run --once
+    run -9 total
+    assert_output --partial 'misses events that the earlier link had not copied'
+    run -9 esdb-tail --strict --name mailer --once
+    assert_equal "$(delivered mailer --strict --no-warn saved-state)" 4
+    assert_silent esdb-tail --strict --name mailer --once
+}
+
+@test "those that had not read all copies are named and warned, and those that had are not" {
+    copy_and_fold
+    delivered behind --link l
+    delivered early --link l
+    delivered group --link l --group
+    delivered other-type --link l -t Other
+    add 1 s 3
+    esdb-link run --once
+    delivered caught-up --link l
+    delivered group --group
+    esdb-link delete --with-stream l
+    run -0 esdb-tail --name early --once
+    assert_output --partial 'whose copies were deleted'
+    assert_silent esdb-tail --strict --name early --once
+    affects 'subscription behind,projection total' esdb-link create l s --jq . --from end
+    run -9 esdb-tail --strict --name behind --once
+    assert_output --partial 'whose copies were deleted'
+    run -9 total
+    assert_silent esdb-tail --strict --name caught-up --once
+    assert_silent esdb-tail --strict --name group --group --once
+    assert_silent esdb-tail --strict --name other-type --once
+    run_advice 'subscription behind'
+    esdb-link create l s --jq . --from "$(grep -om1 'pos:[0-9]*' warnings)"
+    esdb-link run --once
+    assert_equal "$(delivered behind)" 3
+}
+
+@test "readers that had caught up go on in silence, while running and after a scavenge too" {
+    copy_and_fold
+    delivered mailer --link l
+    esdb-tail --strict --name running '$link:l' --ack-every 1000 >out 2>err 3>&- &
+    CLIENTS+=($!)
+    wait_for 30 grep -q '"n":2' out
+    esdb-link delete --with-stream l
+    add 1 gone
+    esdb-scavenge -q --erase "$(esdb-read gone | jq -r .event_id)" # compacts the log
+    affects '' esdb-link create l s --jq . --from end
+    add 1 s 3
+    esdb-link run --once
+    wait_for 30 grep -q '"n":3' out
+    assert_equal "$(delivered mailer --strict), $(total), $(cat err)" '3, 6, '
+}
+
+@test "a projection warns before it counts sources twice, and a strict one keeps its state" {
+    copy_and_fold
+    esdb-fold --name lenient '$link:*' --sum .data.n
+    esdb-link delete --with-stream l
+    esdb-link create l s --jq .
+    assert_equal "$(total)" 3
+    esdb-link run --once
+    for _ in 1 2; do
+        run -9 total
+        assert_output --regexp 'may count its sources twice.*--change'
+    done
+    assert_equal "$(esdb-read '$fold:total' --count), $(total --change), $(total)" '1, 3, 3'
+    run -0 esdb-fold --name lenient --sum .data.n
+    assert_output --partial 'may count its sources twice'
+}
+
+@test "version 1.3 continues a link that has left a gap, and its readers" {
+    needs_release 1.3.0 esdb-link esdb-fold esdb-tail esdb-jq
+    copy_and_fold
+    delivered mailer --link l
+    add 1 s 3
+    esdb-link delete --with-stream l
+    esdb-link create l s --jq . --from end
+    add 1 s 4
+    esdb-link run --once
+    assert_equal "$(delivered mailer), $(total --no-warn saved-state)" '4, 7'
+    add 1 s 5
+    assert_silent "$OLD/esdb-link" run --once --strict
+    assert_equal "$(PATH=$OLD:$PATH delivered mailer --strict), $(PATH=$OLD:$PATH total)" '5, 12'
+}
+
 @test "a running subscription is named before it has saved its checkpoint" {
     copy_and_fold
     esdb-tail --name running '$link:l' --ack-every 1000 >out 3>&- &
