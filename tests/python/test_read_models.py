@@ -210,3 +210,61 @@ def test_one_process_holds_it_and_options_without_effect_are_refused(store):
             run(store, bookmark)
     with raises(libesdb.UsageError):
         store.subscribe('model', ORDERS, archive=False)
+
+
+COPIES = Query('$link:orders')
+
+
+def create_link(store, options=''):
+    tool(store, f"esdb-link create orders 'order-*' --jq . {options}")
+    tool(store, 'esdb-link run --once')
+
+
+def recreate_link(store, options=''):
+    tool(store, 'esdb-link delete --with-stream orders')
+    create_link(store, options)
+
+
+@pytest.mark.parametrize('query', [COPIES, Query('$link:*', types='Placed')])
+def test_a_link_that_copies_again_stops_a_strict_model_until_it_is_rebuilt(store, query):
+    create_link(store)
+    _, bookmark = run(store, None, query)
+    recreate_link(store)
+    tool(store, 'esdb-sub seek model end')
+    with Store(store.path, strict=True) as strict:
+        for _ in range(2):
+            with raises(libesdb.Incomplete):
+                run(strict, bookmark, query)
+        copies, bookmark = run(strict, None, query)
+        assert len(copies) == 4
+        assert run(strict, bookmark, query)[0] == []
+
+
+def test_a_link_that_copies_again_is_reported_once_even_to_a_running_model(store, caplog):
+    create_link(store)
+    with store.subscribe('model', COPIES, after=None, timeout=60) as events:
+        for _ in range(4):
+            next(events)
+        recreate_link(store)
+        next(events)
+        assert 'may get its sources twice' in caplog.text
+        bookmark = events.bookmark
+    with Store(store.path, strict=True) as strict:
+        assert len(run(strict, bookmark, COPIES)[0]) == 3
+
+
+@pytest.mark.parametrize('waiting', ['source', 'copy', None])
+def test_a_link_that_begins_at_the_end_is_reported_if_events_were_waiting(store, caplog, waiting):
+    create_link(store)
+    _, bookmark = run(store, None, COPIES)
+    if waiting:
+        store.append('order-4', NewEvent('Placed'))
+    if waiting == 'copy':
+        tool(store, 'esdb-link run --once')
+    recreate_link(store, '--from end')
+    _, bookmark = run(store, bookmark, COPIES)
+    assert ('misses events' in caplog.text) == bool(waiting)
+    store.append('order-5', NewEvent('Placed'))
+    tool(store, 'esdb-link run --once')
+    with Store(store.path, strict=True) as strict:
+        assert len(run(strict, bookmark, COPIES)[0]) == 1

@@ -17,9 +17,10 @@ from typing import Any
 from . import _native as c
 from ._errors import Incomplete, NotFound, Unavailable, UsageError, ask, call
 from ._handles import Handle
+from ._links import LinkWatch
 from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, open_archives, print_bookmark
 from ._values import Event
-from ._warnings import Audience, warn
+from ._warnings import Audience, refuse_doubts, warn
 
 IN_ARCHIVES = c.UINT64_MAX  # as `checked`, it marks a bookmark of the first stage
 NOTICE_TYPES = (b"$event-erased", b"$stream-closed")
@@ -243,7 +244,10 @@ class BookmarkedSubscription(Reader):
 
     def _open_log(self, bookmark: Any) -> None:
         self._after = bookmark
+        self._links = LinkWatch(self._db, self._query, bookmark)
         super()._open()
+        if self._links.check(bookmark.position, self._fetch.before):
+            refuse_doubts()  # before the program can save a bookmark that has passed the doubt
 
     def _open_both_stages(self, second_stage: Any) -> None:
         self._open_log(second_stage)
@@ -274,6 +278,8 @@ class BookmarkedSubscription(Reader):
             bookmark.position = self._event.position + 1 if fetch.code == [0] else fetch.before.position
             return
         super()._note_bookmark(bookmark)
+        if fetch.code:
+            self._links.check(fetch.before.position, bookmark)
         if fetch.code in ([c.END], [c.PAUSED]) and fetch.before.checked != IN_ARCHIVES:
             self._stay_behind_own_events(bookmark, fetch.before)
 
