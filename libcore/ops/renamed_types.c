@@ -11,7 +11,7 @@
 struct renaming {
     esdb *db;
     const struct esdb_schema *def;
-    const esdb_schemas *before; /* NULL: all former names count */
+    const esdb_schemas *before; /* NULL: this is a later check, for which all former names count */
     es_left_behind_fn *tell;
     void *context;
 };
@@ -68,6 +68,27 @@ static bool tell_if_left_behind(const struct renaming *r, const struct es_named_
     return true;
 }
 
+/* A reader that upcasts gets the events of a former name under the current one, which its program may not expect. Nothing in the
+ * store shows whether it does, so only the renaming itself tells of it. */
+static bool tell_if_renamed_for_it(const struct renaming *r, const struct es_named_reader *reader,
+                                   const struct es_union *u, struct esdb_text former) {
+    static const char *const remedies[] = {
+        [ES_READER_SUBSCRIPTION] = "teach that name to its handler",
+        [ES_READER_PROJECTION] = "teach that name to its program, and run it once with --change",
+        [ES_READER_LINK] = "teach that name to its readers, and create it again if its own program needs it",
+        [ES_READER_VIEW] = "teach that name to its readers"};
+    const struct esdb_query *q = reader->selection;
+    const struct esdb_text current = r->def->event_type;
+    char problem[ES_WARNING_ROOM], advice[ES_WARNING_ROOM];
+    if (!(q->flags & ESDB_UPCAST) || q->flags & ESDB_INVERT || !types_admit(q, u, former) || types_admit(q, u, current))
+        return false;
+    snprintf(problem, sizeof problem, "%s %s selects %.*s with --upcast, and now gets those events as %.*s",
+             reader->noun, reader->name, (int)former.len, former.at, (int)current.len, current.at);
+    snprintf(advice, sizeof advice, "if it tells types apart by their names, %s", remedies[reader->kind]);
+    r->tell(r->context, problem, advice);
+    return true;
+}
+
 static bool was_former_name(const esdb_schemas *before, struct esdb_text name) {
     const struct esdb_schema *def = before ? esdb_schemas_find(before, name) : NULL;
     return def && !fmt_text_equal(def->event_type, name);
@@ -78,11 +99,12 @@ static int check_reader(const void *context, const struct es_named_reader *reade
     struct es_pool pool = {0};
     struct es_union u;
     const int rc = es_union_parse(&pool, reader->selection->match, &u, err);
-    for (size_t i = 0; rc == 0 && i < r->def->former_type_count; i++) {
-        const struct esdb_text former = r->def->former_types[i];
-        if (!was_former_name(r->before, former) && tell_if_left_behind(r, reader, &u, former))
-            break;
-    }
+    bool is_told = false;
+    for (size_t i = 0; rc == 0 && !is_told && i < r->def->former_type_count; i++)
+        if (!was_former_name(r->before, r->def->former_types[i]))
+            is_told = tell_if_left_behind(r, reader, &u, r->def->former_types[i]);
+    for (size_t i = 0; rc == 0 && !is_told && r->before && i < r->def->former_type_count; i++)
+        is_told = tell_if_renamed_for_it(r, reader, &u, r->def->former_types[i]);
     es_pool_release(&pool);
     return rc;
 }

@@ -4,7 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* Warns of each reader that a registered schema leaves behind. Names that were former ones already `before` do not count. */
+/* Warns of each reader that a registered schema leaves behind. Names that were former ones already `before` do not count.
+ * Also names the readers that select a former name and upcast, because their programs now see another name. */
 void es_warn_of_renaming(esdb *db, const struct esdb_schema *def, const esdb_schemas *before);
 
 /* The texts are valid during the call. */
