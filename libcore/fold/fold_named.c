@@ -26,6 +26,7 @@
 /* Results that ask for another try. */
 enum { SAVE_AGAIN = ES_SUB_OVERTAKEN, FOLD_AGAIN };
 
+static const char after_schema_change[] = "after a schema change";
 static const char *const causes[] = {
     [ES_STALE_BY_UNDELETION] = "after a stream was undeleted", [ES_STALE_BY_ERASURE] = "after an erasure"};
 
@@ -142,7 +143,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (stale != ES_NOT_STALE || schemas == ES_SCHEMAS_DIFFERENT) {
         es_buffer_release(&n->made.sources.names);
         n->made = (struct es_projection){.query = n->made.query};
-        n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : "after a schema change";
+        n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : after_schema_change;
         return 0;
     }
     n->is_kept = true;
@@ -324,8 +325,10 @@ static int fold_events(struct named *n, struct esdb_error *err) {
 static int check_rebuilt(struct named *n, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
+    const char *way_back = "; it keeps its state if you undo that change with esdb-schema unregister and register";
     if (rc == ESDB_EINCOMPLETE)
-        return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s", n->rebuilds, why.text);
+        return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s%s", n->rebuilds, why.text,
+                              n->rebuilds == after_schema_change ? way_back : "");
     return es_pass_on(err, rc, &why);
 }
 

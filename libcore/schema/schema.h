@@ -98,6 +98,9 @@ bool es_schema_matches(const struct esdb_schema *def, struct esdb_text pattern);
 int es_schema_register(esdb *db, const struct esdb_schema *schema, struct esdb_text description, bool replace,
                        esdb_schemas **before, struct esdb_error *err);
 
+/* esdb_schema_unregister() without its warnings. */
+int es_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err);
+
 /* Returns whether a program consists of this word, apart from white space. */
 bool es_schema_program_is(struct esdb_text program, const char *word);
 

@@ -295,7 +295,7 @@ static int decide_unregister(struct change *c, const esdb_schemas *now, struct e
     return rc < 0 ? rc : add_change(c, now, now->enforced, now->enforced_count, err);
 }
 
-int esdb_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err) {
+int es_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_error *err) {
     return commit(db, &(struct change){.decide = decide_unregister, .name = event_type, .removes = true}, err);
 }
 

@@ -28,10 +28,10 @@ enforce_check() {
     esdb-sub create pattern s -t 'T*'
     esdb-sub create union s --match '{"$or":[{"types":["T"]},{"types":["Other"]}]}'
     esdb-sub create upcast s -t T --upcast
-    affects 'subscription group,subscription inverted,subscription match,subscription pattern,subscription union' "${RENAME[@]}"
+    affects 'subscription group,subscription inverted,subscription match,subscription pattern,subscription union,subscription upcast' "${RENAME[@]}"
     affects '' "${RENAME[@]}"
     affects '' esdb-schema register -q New --renamed-from T --version 3
-    affects 'subscription both' esdb-schema register -q Newer --renamed-from T --renamed-from New --version 4
+    affects 'subscription both,subscription upcast' esdb-schema register -q Newer --renamed-from T --renamed-from New --version 4
 }
 
 @test "the advice of a renaming gives each reader both names, and ends the doctor's notes" {
@@ -64,6 +64,53 @@ enforce_check() {
     assert_equal "$(esdb-read --link copies --count) $(esdb-read --link "a view" --count)" '2 2'
     finds links ok
     finds subscriptions ok
+}
+
+@test "a renaming names a projection that upcasts and selects the former name, and the advice keeps its result" {
+    with_n 5 | esdb-append -q s
+    balance() { esdb-fold --name balance s -t T --upcast --init 0 --reduce "if \$event.event_type == \"$1\" then . + \$event.data.n else . end" "${@:2}"; }
+    assert_equal "$(balance T)" 5
+    esdb-sub create both s -t T -t New --upcast
+    esdb-sub create inverted s -v -t T --upcast
+    affects 'projection balance' "${RENAME[@]}"
+    advises 'projection balance' 'teach that name to its program, and run it once with --change'
+    assert_equal "$(balance New --change)" 5
+    finds subscriptions ok
+}
+
+@test "a change of a schema names the projections that can no longer be rebuilt, and the way back keeps their state" {
+    total() { esdb-fold --name total s -t T --upcast --sum .data.n; }
+    with_n 1 2 | esdb-append -q s
+    with_n 1 | esdb-append -q whole
+    total
+    esdb-fold --name plain s -t T --sum .data.n
+    esdb-fold --name rebuilt whole --upcast --sum .data.n
+    esdb-stream set --max-count 1 s
+    esdb-scavenge -q
+    affects 'projection total' esdb-schema register -q T --version 2
+    affects '' esdb-schema register -q T --version 2
+    affects '' esdb-schema register -q Other --version 2
+    run -9 total
+    assert_output --partial 'undo that change with esdb-schema unregister'
+    affects 'projection total' esdb-schema register -q T --version 3
+    run_advice 'projection total'
+    assert_equal "$(total)" 3
+}
+
+@test "a projection that has lost its schema, or its version, goes on when that is registered again" {
+    total() { esdb-fold --name total s --upcast --sum .data.n; }
+    esdb-schema register -q T --version 2
+    with_n 1 2 | esdb-append -q s
+    total
+    esdb-stream set --max-count 1 s
+    esdb-scavenge -q
+    affects 'projection total' esdb-schema unregister T
+    affects '' esdb-schema register -q T --version 2
+    affects 'projection total' esdb-schema register -q T --version 3
+    advises 'projection total' 'then register the earlier definition again'
+    run_advice 'projection total'
+    esdb-schema register -q T --version 2
+    assert_equal "$(total)" 3
 }
 
 @test "an enforced type that loses its check is named once, also under a new name" {
