@@ -349,6 +349,29 @@ int es_cursor_renew(esdb_cursor *c, struct esdb_error *err) {
     return plan_again(c, &v, err);
 }
 
+int es_cursor_test(esdb_cursor *c, uint64_t position, struct esdb_error *err) {
+    struct esdb_cursor *stored = c->upcaster ? c->stored : c;
+    struct es_horizon v;
+    struct esdb_event e;
+    int verdict = ESDB_END, rc = es_horizon(c->db, &v, err);
+    if (rc < 0)
+        return rc;
+    es_cursor_enter(stored, DONE);
+    stored->seen = stored->to_position = position;
+    rc = plan_again(stored, &v, err);
+    while (rc == 0 || rc == ESDB_ESELECT) { /* to the end, so that nothing stays queued for jq */
+        struct esdb_error why = {0};
+        rc = esdb_cursor_next(c, &e, &why);
+        if (rc == 0 || rc == ESDB_ESELECT)
+            verdict = rc;
+        else if (rc < 0)
+            es_pass_on(err, rc, &why);
+    }
+    es_cursor_enter(stored, DONE);
+    es_cursor_release_plan(stored);
+    return rc < 0 ? rc : verdict;
+}
+
 /* ---- reading ---- */
 
 static int step(struct esdb_cursor *c, struct fmt_event *e, uint64_t *position, struct esdb_error *err) {

@@ -99,6 +99,11 @@ static inline const struct es_kept *es_cursor_kept(const struct esdb_cursor *c) 
  * has yet to read were removed. Its last event becomes invalid. */
 int es_cursor_renew(esdb_cursor *c, struct esdb_error *err);
 
+/* Applies the query of a forward cursor without `step_max` to the event at a position, without compiling its filters again. The
+ * cursor serves no other purpose afterwards. 0: it matches. ESDB_END: it does not. ESDB_ESELECT: the filter fails on it, which
+ * leaves *err alone. After another error, the cursor must be closed. */
+int es_cursor_test(esdb_cursor *c, uint64_t position, struct esdb_error *err);
+
 /* ---- cursor_summary.c ---- */
 
 /* Returns the summary of the events after `e`, which the cursor has just returned, if it would return every one of them. Otherwise NULL. */
