@@ -1,13 +1,14 @@
 #include "libcore/consumer/rereader.h"
 
 #include "libcore/index/replaced_files.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/hidden.h"
 
 enum {
     SPAN = 4096, /* positions for one cursor */
     FRESH_MS =
-        2 /* while others append, it serves this long. A running cursor notices erasures at once, deletions not */
+        2 /* while others may delete, it serves this long. A running cursor notices erasures at once, deletions not */
 };
 
 /* Leaves the first event at or after the position in r->found. */
@@ -40,9 +41,13 @@ static int open_at(struct es_rereader *r, struct es_consumer *c, uint64_t positi
     return rc;
 }
 
-static bool can_go_on(const struct es_rereader *r, uint64_t position, uint64_t end) {
+static bool can_go_on(const struct es_rereader *r, esdb *db, uint64_t position, uint64_t end) {
+    uint64_t tombstones_end;
+
     if (position <= r->asked || position >= r->limit)
         return false;
+    if (es_head_tombstones(db, 0, &tombstones_end) && tombstones_end <= r->end) /* nothing was deleted since */
+        return true;
     /* What was found earlier has not been checked for erasures since. */
     return end == r->end || (r->found.position != position && es_monotonic_ms() - r->opened_ms < FRESH_MS);
 }
@@ -53,7 +58,7 @@ int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, s
 
     if (rc != 0)
         return rc;
-    if (!can_go_on(r, position, end))
+    if (!can_go_on(r, c->db, position, end))
         rc = open_at(r, c, position, end);
     else if (r->found.position < position)
         rc = advance(r, position);
