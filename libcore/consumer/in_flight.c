@@ -12,9 +12,10 @@
 enum { NAMES_MAX = FMT_STREAM_NAME_MAX + FMT_EVENT_TYPE_MAX + FMT_EVENT_ID_MAX };
 
 struct es_lane {
-    uint64_t client;  /* the holder of its events, if taken > 0 */
-    uint64_t blocked; /* the search in which one of its events had to wait, so that later ones wait too */
-    uint32_t taken;
+    uint64_t client;     /* the holder of its events, if taken > 0 */
+    uint64_t blocked;    /* the search in which one of its events had to wait, so that later ones wait too */
+    uint64_t first_redo; /* if redos > 0: events from this position on wait for those, which they would overtake */
+    uint32_t taken, redos;
 };
 
 int es_in_flight_init(struct es_in_flight *f, uint32_t lanes) {
@@ -76,6 +77,9 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
     *(f->newest ? &f->newest->newer : &f->oldest) = d;
     f->newest = d;
     f->count++;
+    f->parked += parked;
+    if (e->position > f->highest)
+        f->highest = e->position;
     f->waiting++;
     if (!f->first_waiting)
         f->first_waiting = d;
@@ -96,8 +100,12 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
         f->first_waiting = d->newer;
     *(d->older ? &d->older->newer : &f->oldest) = d->newer;
     *(d->newer ? &d->newer->older : &f->newest) = d->older;
-    if (--f->count == 0)
+    f->lane[d->lane].redos -= d->redo;
+    f->parked -= d->parked;
+    if (--f->count == 0) {
         f->is_unordered = false;
+        f->highest = 0;
+    }
     free(d);
 }
 
@@ -137,6 +145,10 @@ static bool fits(const struct es_delivery *d, const struct es_delivery *with) {
     return !with || (d->batch == with->batch && !d->alone && !with->alone);
 }
 
+static bool lane_allows(const struct es_lane *lane, const struct es_delivery *d, uint64_t client) {
+    return (lane->taken == 0 || lane->client == client) && (lane->redos == 0 || d->position < lane->first_redo);
+}
+
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
                                       uint64_t now_ms) {
     f->looks++;
@@ -148,7 +160,7 @@ struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, c
 
         if (d->client || d == f->unselected || (f->lanes && lane->blocked == f->looks))
             continue;
-        if (d->not_before_ms <= now_ms && fits(d, with) && (!f->lanes || lane->taken == 0 || lane->client == client))
+        if (d->not_before_ms <= now_ms && fits(d, with) && (!f->lanes || lane_allows(lane, d, client)))
             return d;
         if (d->not_before_ms > now_ms && d->not_before_ms < f->due_ms)
             f->due_ms = d->not_before_ms;
@@ -194,6 +206,7 @@ void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t
     f->waiting++;
     f->suspects -= d->is_suspect;
     d->client = 0;
+    f->lane[d->lane].redos -= d->redo;
     d->redo = false;
     d->not_before_ms = not_before_ms;
     if (not_before_ms < f->due_ms)
@@ -203,9 +216,15 @@ void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t
 }
 
 void es_in_flight_redo_behind(struct es_in_flight *f, const struct es_delivery *d) {
-    for (struct es_delivery *i = f->lanes ? d->newer : NULL; i; i = i->newer)
-        if (i->client == d->client && fmt_text_equal(i->stream_id, d->stream_id))
-            i->redo = true;
+    struct es_lane *lane = &f->lane[d->lane];
+
+    for (struct es_delivery *i = f->lanes ? d->newer : NULL; i; i = i->newer) {
+        if (i->redo || i->client != d->client || !fmt_text_equal(i->stream_id, d->stream_id))
+            continue;
+        i->redo = true;
+        if (lane->redos++ == 0 || i->position < lane->first_redo)
+            lane->first_redo = i->position;
+    }
 }
 
 struct es_delivery *es_in_flight_find(const struct es_in_flight *f, uint64_t client, uint64_t position) {
@@ -231,7 +250,7 @@ struct es_delivery *es_in_flight_expired(struct es_in_flight *f, uint64_t now_ms
 }
 
 uint64_t es_in_flight_checkpoint(const struct es_in_flight *f, uint64_t position) {
-    for (const struct es_delivery *d = f->oldest; d; d = d->newer) {
+    for (const struct es_delivery *d = f->parked < f->count ? f->oldest : NULL; d; d = d->newer) {
         if (d->parked)
             continue;
         if (d->position < position)

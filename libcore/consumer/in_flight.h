@@ -6,8 +6,8 @@
  *              +---- failed, given back, or the lease expired
  *
  * The events of a stream are delivered in order: while a client holds some, no other client gets events of that stream.
- * If an event has to be delivered again, so do later ones of its stream that the client already holds. Streams are
- * hashed to lanes; two streams in the same lane wait for each other.
+ * If an event has to be delivered again, so do later ones of its stream that the client already holds, and still later ones wait
+ * until those are back. Streams are hashed to lanes; two streams in the same lane wait for each other.
  *
  * Only names and positions are kept in memory. An event that is delivered again is read from the log again. */
 #ifndef ES_CONSUMER_IN_FLIGHT_H
@@ -41,6 +41,8 @@ struct es_in_flight {
     struct es_delivery *spare;         /* owned; reserved, so that running out of memory never loses an event */
     struct es_delivery *unselected;    /* the selector has failed on it: it waits, but no client gets it; or NULL */
     uint64_t count, waiting, sequences;
+    uint64_t parked;   /* of `count` */
+    uint64_t highest;  /* no event has a higher position */
     uint64_t suspects; /* that clients hold */
     bool is_unordered; /* events that are not parked may follow ones with higher positions */
     uint64_t due_ms;   /* when the first delayed event is due; UINT64_MAX: none */
