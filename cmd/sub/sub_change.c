@@ -10,7 +10,10 @@
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/number.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/subscription/parked.h"
 #include "libcore/subscription/seek.h"
 
 /* With --json, reports what was done. key: of the position that it concerns; NULL: none. */
@@ -208,11 +211,29 @@ static int put_event(struct es_buffer *b, esdb *db, uint64_t position, bool is_n
     return rc == ESDB_END ? 0 : rc;
 }
 
-static bool is_named(uint64_t position, char **positions, int count) {
-    for (int i = 0; i < count; i++)
-        if (parse_position(positions[i]) == position)
-            return true;
-    return false;
+/* The positions that were given as operands. */
+struct positions {
+    uint64_t *given, *sorted; /* in one allocation */
+    size_t count;
+};
+
+static struct positions parse_positions(char **operands, size_t count) {
+    uint64_t *given = calloc(2 * count + 1, sizeof *given);
+
+    if (!given)
+        exit(cmd_report(-ENOMEM, &(struct esdb_error){0}));
+    for (size_t i = 0; i < count; i++)
+        given[i] = given[count + i] = parse_position(operands[i]);
+    qsort(given + count, count, sizeof *given, es_by_number);
+    return (struct positions){given, given + count, count};
+}
+
+static bool is_named(uint64_t position, const struct positions *p) {
+    return bsearch(&position, p->sorted, p->count, sizeof position, es_by_number) != NULL;
+}
+
+static bool is_listed(uint64_t position, const struct esdb_parked_entry *list, size_t n) {
+    return n > 0 && bsearch(&position, list, n, sizeof *list, es_by_number);
 }
 
 static struct esdb_text last_line(struct esdb_text text) {
@@ -257,7 +278,7 @@ static int put_parked_row(esdb *db, const char *name, const struct esdb_parked_e
 }
 
 static int list_parked(esdb *db, const struct sub_request *r, const char *action, const char *name,
-                       const struct esdb_parked_entry *list, size_t n, char **positions, int count) {
+                       const struct esdb_parked_entry *list, size_t n, const struct positions *named) {
     char room[FMT_NAME_ROOM];
     struct esdb_text stream = fmt_name_join(room, FMT_PARKED_PREFIX, fmt_text(name));
     struct esdb_error err = {0};
@@ -266,7 +287,7 @@ static int list_parked(esdb *db, const struct sub_request *r, const char *action
     for (size_t i = 0; i < n && rc >= 0; i++) {
         struct es_buffer *b = cmd_record();
 
-        if (count > 0 && !is_named(list[i].position, positions, count))
+        if (named->count > 0 && !is_named(list[i].position, named))
             continue;
         if (!r->json && strcmp(action, "list") == 0) {
             rc = put_parked_row(db, name, &list[i], &err);
@@ -286,32 +307,99 @@ static int list_parked(esdb *db, const struct sub_request *r, const char *action
     return rc >= 0 ? 0 : cmd_report(rc, &err);
 }
 
+static int report_missing(const char *name, uint64_t position) {
+    cmd_message("%s: no parked event at position %llu", name, (unsigned long long)position);
+    return ES_EXIT_NOT_FOUND;
+}
+
 /* Reports positions that were named but are not parked: exit status 4. */
-static int find_missing(const char *name, const struct esdb_parked_entry *list, size_t n, char **positions, int count) {
+static int find_missing(const char *name, const struct esdb_parked_entry *list, size_t n,
+                        const struct positions *named) {
     int status = 0;
 
-    for (int i = 0; i < count; i++) {
-        uint64_t position = parse_position(positions[i]);
-        size_t at = 0;
-
-        while (at < n && list[at].position != position)
-            at++;
-        if (at == n) {
-            cmd_message("%s: no parked event at position %llu", name, (unsigned long long)position);
-            status = ES_EXIT_NOT_FOUND;
-        }
-    }
+    for (size_t i = 0; i < named->count; i++)
+        if (!is_listed(named->given[i], list, n))
+            status = report_missing(name, named->given[i]);
     return status;
 }
 
-static int decide(esdb *db, const struct sub_request *r, const char *name, uint64_t position,
-                  enum esdb_parked_mark as) {
-    struct esdb_error err = {0};
-    int rc = esdb_parked_mark(db, fmt_text(name), position, as, &err);
+/* Collects decisions about parked events, so that one append records many. */
+struct decisions {
+    esdb *db;
+    const struct sub_request *r;
+    const char *name;
+    enum esdb_parked_mark as;
+    uint64_t positions[ES_MARKS_MAX];
+    size_t count;
+    struct esdb_error err;
+};
 
+static int record_decisions(struct decisions *d) {
+    int rc = es_parked_mark_all(d->db, fmt_text(d->name), d->positions, d->count, d->as, &d->err);
+
+    for (size_t i = 0; rc == 0 && i < d->count; i++)
+        say(d->r, d->name, d->as == ESDB_PARKED_RETRY ? "retry" : "drop", "position", d->positions[i]);
+    d->count = 0;
+    return rc;
+}
+
+static int decide(struct decisions *d, uint64_t position) {
+    d->positions[d->count++] = position;
+    return d->count == ES_MARKS_MAX ? record_decisions(d) : 0;
+}
+
+/* Events that were parked only behind retried ones do not count, because the holder releases them. */
+static int warn_of_new_failures(struct decisions *d) {
+    struct esdb_parked_entry *list = NULL;
+    size_t n = 0, failed = 0;
+    int rc = es_parked_candidates(d->db, fmt_text(d->name), &list, &n, &d->err);
+
+    for (size_t i = 0; rc >= 0 && i < n; i++) {
+        struct esdb_parked p;
+        char *texts = NULL;
+
+        if (!list[i].retry && (rc = esdb_parked_get(d->db, fmt_text(d->name), &list[i], &p, &texts, &d->err)) == 0)
+            failed += !fmt_text_is(p.reason, ES_PARKED_BEHIND);
+        free(texts);
+    }
+    free(list);
+    if (failed > 0)
+        es_warn(ES_WARN_PARKED_EVENTS, "%s: %zu %s parked; see: esdb-sub parked list -S %s %s", d->name, failed,
+                failed == 1 ? "event has failed meanwhile and stays" : "events have failed meanwhile and stay",
+                ES_SHELL_WORD(esdb_path(d->db)), ES_SHELL_OPERAND(d->name));
+    return rc < 0 ? rc : 0;
+}
+
+static int decide_every(struct decisions *d, const struct esdb_parked_entry *list, size_t n) {
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < n; i++)
+        rc = decide(d, list[i].position);
     if (rc == 0)
-        say(r, name, as == ESDB_PARKED_RETRY ? "retry" : "drop", "position", position);
-    return cmd_report(rc, &err);
+        rc = record_decisions(d);
+    if (rc == 0 && d->as == ESDB_PARKED_RETRY)
+        rc = warn_of_new_failures(d);
+    return cmd_report(rc, &d->err);
+}
+
+/* A script that retries the events of a stream one by one must not fail because the holder has released the next one already. */
+static int decide_named(struct decisions *d, const struct esdb_parked_entry *list, size_t n,
+                        const struct positions *named) {
+    int rc = 0, status = 0;
+
+    for (size_t i = 0; rc == 0 && i < named->count; i++) {
+        bool is_known = is_listed(named->given[i], list, n);
+
+        if (!is_known && d->as == ESDB_PARKED_RETRY)
+            rc = es_parked_was_released(d->db, fmt_text(d->name), named->given[i], &is_known, &d->err);
+        if (rc == 0 && is_known)
+            rc = decide(d, named->given[i]);
+        else if (rc == 0)
+            status = report_missing(d->name, named->given[i]);
+    }
+    if (rc == 0)
+        rc = record_decisions(d);
+    return rc != 0 ? cmd_report(rc, &d->err) : status;
 }
 
 /* A server has checked its client's grants against the events that were parked at that time. */
@@ -336,25 +424,27 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
         cmd_usage_error("parked: invalid value '%s'; use list, show, retry, drop", action);
     if (!prints && r->all == (count > 2))
         cmd_usage_error("parked %s: give either POSITIONs or --every", action);
-    for (int i = 2; i < count; i++)
-        (void)parse_position(operands[i]);
-    if ((rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err)) != 0)
-        return cmd_report(rc, &err);
-    esdb_subscription_close(s);
-    if ((rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err)) != 0)
-        return cmd_report(rc, &err);
-    cmd_records_begin(prints ? "position,stream_id,version,event_type,event_id,epoch_us,reason,attempts" : "");
-    if (prints)
-        status = list_parked(db, r, action, name, list, n, operands + 2, count - 2);
-    if (prints && status == 0)
-        status = find_missing(name, list, n, operands + 2, count - 2);
-    for (size_t i = 0; i < n && r->all && !prints && status == 0; i++)
-        status = decide(db, r, name, list[i].position, as);
-    for (int i = 2; i < count && !prints; i++) {
-        int failed = decide(db, r, name, parse_position(operands[i]), as);
 
-        status = status ? status : failed;
+    const struct positions named = parse_positions(operands + 2, (size_t)count - 2);
+
+    rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
+    esdb_subscription_close(s);
+    if (rc == 0)
+        rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err);
+    if (rc != 0) {
+        free(named.given);
+        return cmd_report(rc, &err);
     }
+    cmd_records_begin(prints ? "position,stream_id,version,event_type,event_id,epoch_us,reason,attempts" : "");
+    if (prints) {
+        status = list_parked(db, r, action, name, list, n, &named);
+        status = status != 0 ? status : find_missing(name, list, n, &named);
+    } else {
+        struct decisions d = {.db = db, .r = r, .name = name, .as = as};
+
+        status = r->all ? decide_every(&d, list, n) : decide_named(&d, list, n, &named);
+    }
+    free(named.given);
     free(list);
     return status == 0 && r->exit_status && n == 0 ? ES_EXIT_NOT_FOUND : status;
 }

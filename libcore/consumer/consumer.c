@@ -95,6 +95,7 @@ int es_consumer_take_selector(struct es_consumer *c, const struct esdb_subscript
         return -ENOMEM;
     free(c->selector);
     c->selector = selector;
+    es_retries_rewind(&c->retries);
     return 0;
 }
 
@@ -200,6 +201,8 @@ bool es_consumer_again(struct es_consumer *c) {
     bool again = c->again;
 
     c->again = false;
+    if (again)
+        es_retries_rewind(&c->retries);
     return again;
 }
 
@@ -254,7 +257,7 @@ int es_consumer_save(struct es_consumer *c, uint64_t position) {
     return c->group ? es_group_save(c) : write_checkpoint(c, position);
 }
 
-int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *timeout_ms) {
+static int save_when_due(struct es_consumer *c, uint64_t position, int *timeout_ms) {
     bool full, dropped = es_queue_dropped(c, &full);
     int rc = es_consumer_check_store(c);
 
@@ -285,6 +288,16 @@ int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *tim
         return es_consumer_save_passed(c, position);
     }
     return 0;
+}
+
+int es_consumer_attend(struct es_consumer *c, uint64_t position, int *timeout_ms) {
+    c->attended_ms = es_monotonic_ms();
+    es_consumer_show_alive(c, timeout_ms);
+    return save_when_due(c, position, timeout_ms);
+}
+
+bool es_consumer_must_pause(const struct es_consumer *c) {
+    return es_consumer_stopped(c) || es_monotonic_ms() - c->attended_ms >= ES_CONSUMER_BUSY_MS;
 }
 
 int es_consumer_save_written(struct es_consumer *c) {

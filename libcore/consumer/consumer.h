@@ -3,7 +3,7 @@
  *
  *   open -> next ... -> the event was handled:   counts, settle
  *             |      \-> it failed permanently:  park, settle
- *             \-> in each round: save_when_due
+ *             \-> in each round: attend
  *
  * The checkpoint is a position before which every event is settled, that is, handled or parked. A process that ends at
  * any moment therefore gets only those events again that were settled after the last save. Functions that return int:
@@ -22,6 +22,16 @@
 #define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
 
 #define ES_UNSELECTED 3 /* a result of es_consumer_next() */
+
+/* How far the parked events that are marked for a retry have been delivered. All zero: nothing is known. */
+struct es_retries {
+    uint64_t *open; /* positions of those that are being delivered, ascending; owned */
+    size_t count, room;
+    uint64_t next;       /* those before this position were given out, or are left to a replay or another process */
+    uint64_t checked;    /* the end of the log when `next` was last lowered for new marks; 0: never */
+    bool awaits_replay;  /* some were left to a replay, which may yet miss them */
+    esdb_cursor *filter; /* for es_cursor_test(); owned; NULL: not needed now */
+};
 
 struct es_consumer {
     /* Set by the caller before opening; everything else is zero. */
@@ -56,8 +66,8 @@ struct es_consumer {
     uint64_t parked;                      /* by this process, except `unselected` */
     uint64_t unselected;                  /* events on which the selector has failed */
     struct esdb_subscription_counts more; /* since the checkpoint */
-    uint64_t *retries;                    /* positions of parked events that are being delivered again; owned */
-    size_t retry_count;
+    uint64_t attended_ms;                 /* when es_consumer_attend() last ran */
+    struct es_retries retries;
     struct es_replay replay;
     bool has_failed_to_save; /* at its last attempt */
     bool has_warned_of_overtaking;
@@ -179,9 +189,12 @@ struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struc
 
 /* Saves the checkpoint: everything before `position` is settled. A group uses its own positions. */
 int es_consumer_save(struct es_consumer *c, uint64_t position);
-/* Likewise if it is due. Lowers *timeout_ms to the time until then. */
-int es_consumer_save_when_due(struct es_consumer *c, uint64_t position, int *timeout_ms);
-/* Likewise up to `written`, without writing out what was printed. */
+/* The duties that every long loop must attend to: it feeds the watchdog, checks the store, closes removed segments, and saves the
+ * checkpoint if that is due. Lowers *timeout_ms to the time until the next call. */
+int es_consumer_attend(struct es_consumer *c, uint64_t position, int *timeout_ms);
+/* For a loop that cannot do that itself. True: it must return to its caller, because of a signal or because those duties are due. */
+bool es_consumer_must_pause(const struct es_consumer *c);
+/* Saves the checkpoint up to `written`, without writing out what was printed. */
 int es_consumer_save_written(struct es_consumer *c);
 /* Records dropped events while printed output cannot be written out. */
 int es_consumer_record_dropped(struct es_consumer *c);
@@ -276,10 +289,24 @@ int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p
 struct es_rereader;
 int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, const struct esdb_parked *p,
                            struct esdb_event *e);
-/* Calls give() for each parked event that must be delivered again, unless it is in flight or left to a replay. An event that no
- * longer exists stays parked. ESDB_PAUSED: give() returned false for lack of space; call again. */
-int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, const struct esdb_event *e),
-                             void *context);
+
+/* Takes the parked events that are delivered again. */
+struct es_retry_taker {
+    void *context;
+    struct es_rereader *reader; /* borrowed */
+    bool (*has_room)(void *context);
+    int (*prepare)(void *context, const struct esdb_parked *p); /* before the event is read; may be NULL */
+    int (*take)(void *context, const struct esdb_event *e);
+};
+
+/* Gives out, by position, the parked events that must be delivered again, unless they are in flight or left to a replay. An event that
+ * no longer exists stays parked. ESDB_PAUSED: there is no room, or es_consumer_must_pause(); the next call continues. */
+int es_consumer_give_retries(struct es_consumer *c, const struct es_retry_taker *taker);
+/* Like es_consumer_retried(), for all that were given out, which must be at most ES_MARKS_MAX. */
+int es_consumer_retried_all(struct es_consumer *c);
+/* Makes the next search for retries begin anew. */
+void es_retries_rewind(struct es_retries *r);
+void es_retries_release(struct es_retries *r);
 
 /* ---- waiting events (consumer_queue.c) ---- */
 

@@ -262,5 +262,5 @@ void es_consumer_close(struct es_consumer *c) {
     es_recorded_release(&c->recorded);
     es_replay_release(&c->replay);
     free(c->selector);
-    free(c->retries);
+    es_retries_release(&c->retries);
 }

@@ -7,23 +7,70 @@
 #include "libcore/consumer/consumer.h"
 #include "libcore/consumer/rereader.h"
 #include "libcore/filter/jq_filter.h"
+#include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 #include "libcore/subscription/parked.h"
 
+/* Returns the index of the first open retry that is not before the position. */
+static size_t find_retry(const struct es_retries *r, uint64_t position) {
+    size_t from = 0, to = r->count;
+
+    while (from < to) {
+        size_t middle = from + (to - from) / 2;
+
+        if (r->open[middle] < position)
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    return from;
+}
+
 static bool is_retry(const struct es_consumer *c, uint64_t position) {
-    for (size_t i = 0; i < c->retry_count; i++)
-        if (c->retries[i] == position)
-            return true;
-    return false;
+    size_t at = find_retry(&c->retries, position);
+
+    return at < c->retries.count && c->retries.open[at] == position;
+}
+
+static int note_retry(struct es_retries *r, uint64_t position) {
+    size_t at = find_retry(r, position);
+
+    if (r->count == r->room) {
+        uint64_t *open = realloc(r->open, (2 * r->room + 1) * sizeof *open);
+
+        if (!open)
+            return -ENOMEM;
+        r->open = open;
+        r->room = 2 * r->room + 1;
+    }
+    memmove(r->open + at + 1, r->open + at, (r->count++ - at) * sizeof *r->open);
+    r->open[at] = position;
+    return 0;
 }
 
 static void forget_retry(struct es_consumer *c, uint64_t position) {
+    struct es_retries *r = &c->retries;
+    size_t at = find_retry(r, position);
+
     es_replay_end(&c->replay, position);
-    for (size_t i = 0; i < c->retry_count; i++)
-        if (c->retries[i] == position) {
-            c->retries[i] = c->retries[--c->retry_count];
-            return;
-        }
+    if (is_retry(c, position))
+        memmove(r->open + at, r->open + at + 1, (--r->count - at) * sizeof *r->open);
+}
+
+static void close_filter(struct es_retries *r) {
+    esdb_cursor_close(r->filter);
+    r->filter = NULL;
+}
+
+void es_retries_rewind(struct es_retries *r) {
+    close_filter(r);
+    r->next = 0;
+    r->awaits_replay = false;
+}
+
+void es_retries_release(struct es_retries *r) {
+    close_filter(r);
+    free(r->open);
 }
 
 int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p) {
@@ -185,18 +232,23 @@ int es_consumer_retried(struct es_consumer *c, uint64_t position) {
     return settle_record(c, position, ESDB_PARKED_DONE);
 }
 
+int es_consumer_retried_all(struct es_consumer *c) {
+    struct es_retries *r = &c->retries;
+    int rc = es_parked_mark_all(c->db, es_consumer_name(c), r->open, r->count, ESDB_PARKED_DONE, &c->err);
+
+    while (r->count > 0)
+        forget_retry(c, r->open[r->count - 1]);
+    return rc;
+}
+
 bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id) {
     if (c->group)
         return es_group_wants(c, esdb_partition(stream_id, ESDB_GROUP_PARTS), UINT64_MAX);
     return is_in_partition(c, stream_id);
 }
 
-/* 0: the event matches, or the selector fails on it again. ES_UNSELECTED: it does not match. */
-static int select_again(struct es_consumer *c, uint64_t position) {
-    struct esdb_error why = {0};
+static int open_filter(struct es_consumer *c, uint64_t position) {
     esdb_selector *selector;
-    esdb_cursor *cursor = NULL;
-    struct esdb_event e;
     int rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err);
 
     if (rc != 0)
@@ -204,15 +256,25 @@ static int select_again(struct es_consumer *c, uint64_t position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
-    q.flags |= ES_OMITS_SILENTLY;
+    q.flags |= ES_OMITS_SILENTLY | ES_MAY_SKIP;
     q.from_position = q.to_position = position;
-    if ((rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, &why)) == 0)
-        rc = esdb_cursor_next(cursor, &e, &why);
-    esdb_cursor_close(cursor);
+    rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &c->retries.filter, &c->err);
     esdb_selector_close(selector);
+    return rc;
+}
+
+/* 0: the event matches, or the selector fails on it again. ES_UNSELECTED: it does not match. */
+static int select_again(struct es_consumer *c, uint64_t position) {
+    int rc = c->retries.filter ? 0 : open_filter(c, position);
+
+    if (rc == 0)
+        rc = es_cursor_test(c->retries.filter, position, &c->err);
+    if (rc == 0 || rc == ESDB_ESELECT)
+        return 0;
     if (rc == ESDB_END)
         return ES_UNSELECTED;
-    return rc == ESDB_ESELECT ? 0 : es_pass_on(&c->err, rc, &why);
+    close_filter(&c->retries);
+    return rc;
 }
 
 int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, const struct esdb_parked *p,
@@ -244,25 +306,19 @@ int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p
 }
 
 /* Delivers a parked event again; `p` is its record. */
-static int give_one(struct es_consumer *c, struct es_rereader *reader, struct esdb_parked *p,
-                    bool (*give)(void *context, const struct esdb_event *e), void *context) {
+static int give_one(struct es_consumer *c, struct esdb_parked *p, const struct es_retry_taker *taker) {
     struct esdb_event e;
-    uint64_t *retries;
     int rc;
 
     if (!es_consumer_serves(c, p->stream_id))
         return 0;
     rc = es_consumer_replay_covers(c, p, c->group ? es_group_position(c, p->stream_id) : es_consumer_position(c));
+    c->retries.awaits_replay |= rc > 0;
     if (rc != 0)
         return rc < 0 ? rc : 0;
-    if (c->group)
-        es_group_retry(c, p->stream_id);
-    rc = es_consumer_read_retry(c, reader, p, &e);
-
-    bool given = rc == 0 && give(context, &e);
-
-    if (c->group && !given)
-        es_group_settle(c, p->stream_id, p->position, false);
+    if (taker->prepare && (rc = taker->prepare(taker->context, p)) != 0)
+        return rc;
+    rc = es_consumer_read_retry(c, taker->reader, p, &e);
     if (rc == ES_UNSELECTED)
         return settle_record(c, p->position, ESDB_PARKED_DROPPED);
     if (rc == ESDB_END) {
@@ -270,42 +326,73 @@ static int give_one(struct es_consumer *c, struct es_rereader *reader, struct es
         rc = es_consumer_park(c, p);
         return rc == ESDB_END ? 0 : rc;
     }
-    if (rc != 0)
+    if (rc != 0 || (rc = note_retry(&c->retries, p->position)) != 0)
         return rc;
-    if (!given)
-        return ESDB_PAUSED;
+    if ((rc = taker->take(taker->context, &e)) != 0) {
+        forget_retry(c, p->position);
+        return rc;
+    }
     c->taken++;
-    if (!(retries = realloc(c->retries, (c->retry_count + 1) * sizeof *retries)))
-        return -ENOMEM;
-    c->retries = retries;
-    c->retries[c->retry_count++] = p->position;
     return 0;
 }
 
-int es_consumer_give_retries(struct es_consumer *c, bool (*give)(void *context, const struct esdb_event *e),
-                             void *context) {
-    struct esdb_text name = es_consumer_name(c);
-    struct es_rereader reader = {0};
-    struct esdb_parked_entry *list;
-    size_t count;
-    int rc = es_parked_candidates(c->db, name, &list, &count, &c->err);
+static int give_entry(struct es_consumer *c, const struct esdb_parked_entry *entry,
+                      const struct es_retry_taker *taker) {
+    struct esdb_parked p;
+    char *texts;
+    int rc = is_retry(c, entry->position) ? ESDB_END
+                                          : esdb_parked_get(c->db, es_consumer_name(c), entry, &p, &texts, &c->err);
+
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    rc = give_one(c, &p, taker);
+    free(texts);
+    return rc;
+}
+
+/* Lowers `next` to the events that were marked since the last call. */
+static int note_new_marks(struct es_consumer *c) {
+    struct es_retries *r = &c->retries;
+    uint64_t end;
+    int rc = esdb_end_position(c->db, &end, &c->err);
+
+    if (rc == 0 && r->next > 0 && end != r->checked)
+        rc = es_parked_lowest_marked(c->db, es_consumer_name(c), r->checked, &r->next, &c->err);
+    if (rc == 0)
+        r->checked = end;
+    return rc;
+}
+
+/* ESDB_END: there is none left. */
+static int give_next(struct es_consumer *c, const struct es_retry_taker *taker) {
+    struct es_retries *r = &c->retries;
+    struct esdb_parked_entry entry;
+    int rc = note_new_marks(c);
 
     if (rc != 0)
         return rc;
-    for (size_t i = 0; i < count && rc == 0 && !es_consumer_is_at_limit(c); i++) {
-        struct esdb_parked p;
-        char *texts;
+    if (r->next == UINT64_MAX)
+        return ESDB_END;
+    if ((rc = es_parked_next_marked(c->db, es_consumer_name(c), r->next, &entry, &c->err)) != 0)
+        return rc;
+    if (!taker->has_room(taker->context))
+        return ESDB_PAUSED;
+    if ((rc = give_entry(c, &entry, taker)) != 0)
+        return rc;
+    r->next = entry.position + 1;
+    return es_consumer_must_pause(c) ? ESDB_PAUSED : 0;
+}
 
-        if (!list[i].retry || is_retry(c, list[i].position))
-            continue;
-        if ((rc = esdb_parked_get(c->db, name, &list[i], &p, &texts, &c->err)) == 0) {
-            rc = give_one(c, &reader, &p, give, context);
-            free(texts);
-        } else if (rc == ESDB_END) {
-            rc = 0;
-        }
-    }
-    es_rereader_release(&reader);
-    free(list);
-    return rc;
+int es_consumer_give_retries(struct es_consumer *c, const struct es_retry_taker *taker) {
+    struct es_retries *r = &c->retries;
+    int rc = 0;
+
+    while (rc == 0 && !es_consumer_is_at_limit(c))
+        rc = give_next(c, taker);
+    if (rc != ESDB_END)
+        return rc;
+    close_filter(r);
+    r->next = r->awaits_replay ? 0 : UINT64_MAX;
+    r->awaits_replay = false;
+    return 0;
 }

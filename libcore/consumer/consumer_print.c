@@ -1,7 +1,10 @@
 /* consumer_print.c: the loop for events that are processed once printed. The checkpoint advances after the lines before it
  * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. */
 #include "libcore/consumer/consumer.h"
+#include "libcore/consumer/rereader.h"
+#include "libcore/index/replaced_files.h"
 #include "libcore/query/cursor.h"
+#include "libcore/subscription/parked.h"
 
 #define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */
 #define CLOCK_EVENTS 64   /* between two checks of the clock */
@@ -12,9 +15,8 @@ struct printing {
     bool is_finished;
 };
 
-static int save_when_due(struct es_consumer *c, int *timeout_ms) {
-    es_consumer_show_alive(c, timeout_ms);
-    return es_consumer_save_when_due(c, es_consumer_position(c), timeout_ms);
+static int attend(struct es_consumer *c, int *timeout_ms) {
+    return es_consumer_attend(c, es_consumer_position(c), timeout_ms);
 }
 
 /* The caller has printed all events before the position. */
@@ -35,8 +37,9 @@ static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
     while (rc == 0 && !es_consumer_stopped(c) && p->is_blocked(timeout_ms)) {
         timeout_ms = ES_CONSUMER_BUSY_MS;
         es_consumer_show_alive(c, &timeout_ms);
+        es_release_replaced(c->db); /* es_consumer_attend() would wait for the reader before it saves */
         es_consumer_more(c);
-        if ((rc = es_queue_look(c)) == 0)
+        if ((rc = es_cursor_renew(c->cursor, &c->err)) == 0 && (rc = es_queue_look(c)) == 0)
             rc = es_consumer_record_dropped(c);
     }
     if (rc == 0 && !es_consumer_stopped(c))
@@ -62,34 +65,46 @@ static int print(struct es_consumer *c, const struct es_printer *p, const struct
         rc = settle_replayed(c, e->position);
     es_consumer_settle(c, e->stream_id, e->position);
     if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))
-        rc = save_when_due(c, &timeout_ms);
+        rc = attend(c, &timeout_ms);
     return rc == 0 && c->queue ? wait_for_reader(c, p) : rc;
 }
 
-static bool print_retry(void *context, const struct esdb_event *e) {
+static bool has_room_for_retry(void *context) {
+    const struct printing *s = context;
+
+    return s->c->retries.count < ES_MARKS_MAX;
+}
+
+static int print_retry(void *context, const struct esdb_event *e) {
     const struct printing *s = context;
 
     if (es_consumer_stop_if_in_doubt(s->c, es_consumer_position(s->c)) != 0)
-        return false;
+        return ESDB_EINCOMPLETE;
     s->p->print(s->c->hooks.context, e); /* a failure shows when it is written out */
     es_consumer_counts(s->c, e->stream_id)->retried++;
-    if (s->c->group) /* it is printed, so its partition can be released */
+    if (s->c->group) { /* it is printed, so its partition can be released */
+        es_group_retry(s->c, e->stream_id);
         es_group_settle(s->c, e->stream_id, e->position, false);
-    return true;
+    }
+    return 0;
 }
 
-/* Prints parked events that must be delivered again. */
+/* Prints parked events that must be delivered again. ESDB_PAUSED: there may be more. */
 static int print_retries(struct printing *s) {
+    struct es_rereader reader = {0};
+    const struct es_retry_taker taker = {
+        .context = s, .reader = &reader, .has_room = has_room_for_retry, .take = print_retry};
     struct es_consumer *c = s->c;
-    int rc = es_consumer_give_retries(c, print_retry, s);
+    int given = es_consumer_give_retries(c, &taker), rc;
 
-    if (rc >= 0 && es_consumer_stop_if_in_doubt(c, es_consumer_position(c)) != 0)
+    es_rereader_release(&reader);
+    if (given < 0)
+        return given;
+    if (es_consumer_stop_if_in_doubt(c, es_consumer_position(c)) != 0)
         return ESDB_EINCOMPLETE;
-    if (rc == 0 && c->retry_count > 0)
-        rc = es_consumer_write_out(c);
-    while (rc == 0 && c->retry_count > 0)
-        rc = es_consumer_retried(c, c->retries[0]);
-    return rc;
+    if (c->retries.count > 0 && ((rc = es_consumer_write_out(c)) != 0 || (rc = es_consumer_retried_all(c)) != 0))
+        return rc;
+    return given;
 }
 
 /* Handles the end of the available events. */
@@ -97,11 +112,15 @@ static int idle(struct printing *s) {
     struct es_consumer *c = s->c;
     int rc, timeout_ms = ES_CONSUMER_SLICE_MS;
 
-    if ((rc = write_until(c, es_consumer_position(c))) != 0 || (rc = print_retries(s)) != 0 || es_consumer_stopped(c))
+    if ((rc = write_until(c, es_consumer_position(c))) != 0 || (rc = print_retries(s)) < 0 || es_consumer_stopped(c))
         return rc;
+    if (rc == ESDB_PAUSED) {
+        rc = attend(c, &timeout_ms);
+        return rc != 0 ? rc : es_cursor_renew(c->cursor, &c->err);
+    }
     rc = es_consumer_finished(c);
     s->is_finished = rc > 0;
-    if (rc != 0 || (rc = save_when_due(c, &timeout_ms)) != 0 || es_consumer_again(c))
+    if (rc != 0 || (rc = attend(c, &timeout_ms)) != 0 || es_consumer_again(c))
         return rc;
     if (c->o->once) {
         es_consumer_nap(timeout_ms);
@@ -133,7 +152,7 @@ int es_consumer_print(struct es_consumer *c, const struct es_printer *p) {
         else if (rc == ESDB_END)
             rc = idle(&s);
         else if (rc > 0)
-            rc = save_when_due(c, &(int){0});
+            rc = attend(c, &(int){0});
         else if (rc == ESDB_EUNAVAILABLE)
             write_until(c, printed);
     }

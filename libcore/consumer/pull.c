@@ -42,6 +42,7 @@ int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
 void es_pull_close(struct esdb_consumer *t) {
     es_waker_stop(t->waker);
     es_rereader_release(&t->again);
+    es_rereader_release(&t->retries);
     esdb_subscription_close(t->lease.sub);
     es_consumer_close(&t->c);
     es_in_flight_release(&t->flight);
@@ -171,6 +172,8 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         rc = park(t, d, why);
     else if (d->parked || es_replay_is_delivering(&t->c.replay, d->position))
         rc = es_consumer_retried(&t->c, d->position);
+    if (holds_streams(t) && t->c.parked > parked) /* they are parked behind it, whatever the client says of them */
+        es_in_flight_redo_behind(&t->flight, d);
     t->has_stopped |= t->c.parking.mode == ES_PARK_STOP && t->c.parked > parked;
     if (rc == 0)
         settle(t, d, said == ESDB_HANDLED);
@@ -226,7 +229,6 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     uint64_t now = es_monotonic_ms();
     int rc;
 
-    es_consumer_show_alive(&t->c, timeout_ms);
     if ((rc = take_back_expired(t, now)) != 0 || (rc = renew(&t->lease, &t->c.err)) != 0)
         return rc;
     if (t->c.queue && !t->at_end) { /* scan new events while none are taken */
@@ -237,7 +239,7 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     }
     if (es_group_leaves(&t->c))
         leave(t);
-    if ((rc = es_consumer_save_when_due(&t->c, es_pull_position(t), timeout_ms)) != 0)
+    if ((rc = es_consumer_attend(&t->c, es_pull_position(t), timeout_ms)) != 0)
         return rc;
     if (es_consumer_again(&t->c)) {
         t->at_end = false;
@@ -245,7 +247,6 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
         if ((rc = take_over_parked(t)) != 0)
             return rc;
     }
-    t->maintained_ms = now;
     es_wait_until(timeout_ms, now, t->flight.lease_ms);
     es_wait_until(timeout_ms, now, t->flight.due_ms);
     if (t->lease.sub)
@@ -258,7 +259,11 @@ int es_pull_rest(struct esdb_consumer *t, int *timeout_ms) {
     bool is_followed = t->at_end && es_consumer_cursor(&t->c) == t->c.cursor;
     int rc = t->c.cursor && !is_followed ? es_cursor_renew(t->c.cursor, &t->c.err) : 0;
 
+    if (t->has_paused)
+        *timeout_ms = 0;
+    t->has_paused = false;
     es_rereader_rest(&t->again);
+    es_rereader_rest(&t->retries);
     return rc != 0 ? rc : es_pull_maintain(t, timeout_ms);
 }
 
@@ -281,7 +286,7 @@ bool es_pull_is_full(const struct esdb_consumer *t) {
 }
 
 bool es_pull_is_scanning(const struct esdb_consumer *t) {
-    return !t->at_end && !t->must_answer && !es_pull_is_full(t);
+    return t->has_paused || (!t->at_end && !t->must_answer && !es_pull_is_full(t));
 }
 
 int es_pull_watch(struct esdb_consumer *t) {
@@ -293,17 +298,37 @@ int es_pull_watch(struct esdb_consumer *t) {
     return es_waker_fd(t->waker);
 }
 
-static bool add_retry(void *context, const struct esdb_event *e) {
-    struct esdb_consumer *t = context;
-
-    if (has_no_room(t) || !es_in_flight_add(&t->flight, e, true))
-        return false;
-    es_held_remove(&t->held, e->stream_id, e->position);
-    return true;
+/* Each step that gives the client no event ends with this. ESDB_END: the take must end, because other duties are due. */
+static int go_on_briefly(struct esdb_consumer *t) {
+    t->has_paused = es_consumer_must_pause(&t->c);
+    return t->has_paused ? ESDB_END : 0;
 }
 
-/* At the end of the log: adds parked events that must be delivered again. ESDB_END: none. */
+static bool has_room_for_retry(void *context) {
+    return !has_no_room(context);
+}
+
+static int prepare_retry(void *context, const struct esdb_parked *p) {
+    struct esdb_consumer *t = context;
+
+    return holds_streams(t) ? es_held_mark_followers(&t->held, &t->c, p) : 0;
+}
+
+static int add_retry(void *context, const struct esdb_event *e) {
+    struct esdb_consumer *t = context;
+
+    t->has_late_retry |= e->position < t->flight.highest;
+    if (!es_in_flight_add(&t->flight, e, true))
+        return -ENOMEM;
+    if (t->c.group)
+        es_group_retry(&t->c, e->stream_id);
+    es_held_remove(&t->held, e->stream_id, e->position);
+    return 0;
+}
+
+/* Adds parked events that must be delivered again. ESDB_END: none. `look` stays set while there may be more. */
 static int look_at_parked(struct esdb_consumer *t) {
+    const struct es_retry_taker taker = {t, &t->retries, has_room_for_retry, prepare_retry, add_retry};
     uint64_t before = t->flight.count;
     int rc;
 
@@ -311,10 +336,14 @@ static int look_at_parked(struct esdb_consumer *t) {
     if (!t->look)
         return ESDB_END;
     if ((rc = esdb_subscription_look(t->c.sub, &t->c.err)) == 0)
-        rc = es_consumer_give_retries(&t->c, add_retry, t);
+        rc = es_consumer_give_retries(&t->c, &taker);
+    if (t->has_late_retry && holds_streams(t)) /* it no longer holds back the later events that wait */
+        es_in_flight_put_parked_first(&t->flight);
+    t->has_late_retry = false;
     if (rc < 0)
         return rc;
     t->look = rc == ESDB_PAUSED;
+    t->has_paused = t->look && !has_no_room(t);
     return t->flight.count > before ? 0 : ESDB_END;
 }
 
@@ -329,16 +358,13 @@ int es_pull_resume(struct esdb_consumer *t) {
     if (rc != 0 || (rc = es_parked_count_undecided(c->sub, &left, &c->err)) != 0 || left > 0)
         return rc;
     t->look = true;
-    if ((rc = look_at_parked(t)) < 0)
-        return rc;
+    do { /* all that fit, because the events that wait must not overtake any */
+        if ((rc = es_pull_maintain(t, &(int){0})) != 0 || (rc = look_at_parked(t)) < 0)
+            return rc;
+    } while (t->has_paused && !es_consumer_stopped(c));
     es_in_flight_put_parked_first(&t->flight);
     t->has_stopped = c->parked > parked; /* an event that is gone was parked again */
     return 0;
-}
-
-/* Returns ESDB_END once the periodic work may be due, so that passing events does not delay it. */
-static int go_on_briefly(const struct esdb_consumer *t) {
-    return es_monotonic_ms() - t->maintained_ms < ES_CONSUMER_BUSY_MS ? 0 : ESDB_END;
 }
 
 static bool stops_at_unselected(const struct esdb_consumer *t) {
@@ -401,7 +427,7 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
         return rc;
     /* Where order matters, later events must follow those that are delivered again. */
     if ((t->at_end || (t->look && t->c.parking.mode != ES_PARK_EVENT)) &&
-        ((rc = look_at_parked(t)) != ESDB_END || t->at_end))
+        ((rc = look_at_parked(t)) != ESDB_END || t->at_end || t->look))
         return rc;
     rc = es_consumer_fetch(&t->c, e);
     if (rc == 0 && t->c.failed_select.code != 0)
@@ -453,9 +479,10 @@ static int read_from_backlog(struct esdb_consumer *t, uint32_t lane, struct es_d
     } else if (rc == ESDB_END && (rc = es_consumer_miss(&t->c, first.stream_id, first.version)) == 0) {
         es_consumer_settle(&t->c, first.stream_id, first.position);
     }
-    if (rc == 0)
-        es_backlog_remove_first(&t->backlog, lane);
-    return rc;
+    if (rc != 0)
+        return rc;
+    es_backlog_remove_first(&t->backlog, lane);
+    return *fresh ? 0 : go_on_briefly(t);
 }
 
 /* Brings another event into flight, when none of those that are there is for this client. Returns as read_one(). */
@@ -483,24 +510,23 @@ static int pass(struct esdb_consumer *t, struct es_delivery *d, const char *reas
 
 /* Parks an event behind an earlier one of its stream, unless that was dropped or erased meanwhile: then it still waits. */
 static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
-    uint64_t erasures;
-    int rc = es_pull_count_erasures(t, &erasures);
+    struct esdb_parked_entry earlier = {0};
+    int rc = t->c.sub ? es_held_find_parked(&t->held, &t->c, d->stream_id, 0, d->position, &earlier) : 0;
 
-    if (rc == 0 && t->c.sub)
-        rc = es_held_refresh(&t->held, &t->c, erasures);
-    if (rc == 0 && es_held_before(&t->held, d->stream_id, d->position))
-        rc = pass(t, d, "stream parked");
-    return rc;
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc;
+    t->look |= earlier.retry; /* beside a busy writer, it may never get to the end of the log */
+    rc = pass(t, d, ES_PARKED_BEHIND);
+    return rc != 0 ? rc : go_on_briefly(t);
 }
 
 /* Settles a waiting event that is no longer visible. */
 static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
-    if (d->parked)
-        return pass(t, d, ES_RETRY_IS_GONE);
+    int rc = d->parked ? 0 : es_consumer_miss(&t->c, d->stream_id, d->version);
 
-    int rc = es_consumer_miss(&t->c, d->stream_id, d->version);
-
-    return rc != 0 ? rc : pass(t, d, NULL);
+    if (rc == 0)
+        rc = pass(t, d, d->parked ? ES_RETRY_IS_GONE : NULL);
+    return rc != 0 ? rc : go_on_briefly(t);
 }
 
 /* Parks the event on which the selector has failed, now that all others are settled. */
@@ -537,8 +563,9 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
 
     if (!t->c.cursor || es_consumer_stopped(&t->c))
         return ESDB_END;
-    if (now != t->maintained_ms || t->c.unsaved >= t->c.o->save_events)
-        rc = es_pull_maintain(t, &timeout_ms);
+    t->has_paused = false;
+    if (now != t->c.attended_ms || t->c.unsaved >= t->c.o->save_events)
+        rc = es_pull_rest(t, &timeout_ms);
     if (rc == 0 && t->at_end && es_consumer_follows(&t->c) && (rc = look_for_more(t, 0)) == ESDB_END)
         rc = 0;
     t->must_answer = es_in_flight_holds_suspect(&t->flight, client);
@@ -550,7 +577,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             continue;
         }
         if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
-            rc = bring_one(t, client, &fresh, e);
+            rc = t->has_paused ? ESDB_END : bring_one(t, client, &fresh, e);
             continue;
         }
         if (es_held_blocks(&t->held, &t->c, d->stream_id, d->event_type, d->position)) {

@@ -28,13 +28,14 @@ struct esdb_consumer {
     struct es_in_flight flight;
     struct es_backlog backlog;
     struct es_held_streams held;
-    struct es_rereader again;
-    bool at_end, look;               /* look: check for parked events to retry */
+    struct es_rereader again, retries; /* the second runs ahead of the first, so they cannot be one */
+    bool at_end, look;                 /* look: check for parked events to retry */
     bool must_answer;                /* the last client that has asked gets nothing before it has answered a suspect */
     bool has_stopped;                /* at an event that it has parked with ES_PARK_STOP: it gives out no more */
     struct esdb_error failed_select; /* of flight.unselected */
     struct es_erasure_watch erasures;
-    uint64_t maintained_ms; /* last es_pull_maintain() */
+    bool has_paused;        /* the last take has ended with work left, so that the caller attends to its duties */
+    bool has_late_retry;    /* a parked event was added behind one with a higher position */
     struct es_lease lease;  /* for es_pull_keep_lease() */
     struct es_waker *waker; /* owned; NULL: not started */
 
@@ -97,7 +98,7 @@ int es_pull_rest(struct esdb_consumer *t, int *timeout_ms);
 uint64_t es_pull_unsettled(const struct esdb_consumer *t);
 /* True if events must be answered before more can be taken. */
 bool es_pull_is_full(const struct esdb_consumer *t);
-/* After ESDB_END: true if it is passing a part of the log without matching events, so that there is no reason to wait. */
+/* After ESDB_END: true if it is busy passing or parking events, so that there is no reason to wait. */
 bool es_pull_is_scanning(const struct esdb_consumer *t);
 /* At the end of the log: returns a descriptor that becomes readable, once, when there is a new event; or a code. */
 int es_pull_watch(struct esdb_consumer *t);

@@ -1,5 +1,6 @@
 #include "libcore/subscription/parked.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/number.h"
 #include "libcore/base/warning.h"
+#include "libcore/index/copy_source.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/copies.h"
 #include "libcore/query/erasure_notice.h"
@@ -16,7 +18,9 @@
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
 
-#define DROPS_PER_FRAME 4096
+/* The version of an entry whose event is no longer parked. Such entries are removed together, because taking each out of a long
+ * list would move all the others. */
+#define SETTLED UINT64_MAX
 
 static const char *const outcome_types[] = {
     [ESDB_PARKED_RETRY] = "$parked-retry",
@@ -173,35 +177,57 @@ static size_t place_of(const struct esdb_parked_entry *list, size_t count, uint6
     return low;
 }
 
+static struct esdb_parked_entry *entries_of(const struct es_buffer *b, size_t *count) {
+    *count = b->len / sizeof(struct esdb_parked_entry);
+    return (struct esdb_parked_entry *)(void *)b->at;
+}
+
+/* NULL: the event is not parked. */
+static struct esdb_parked_entry *entry_at(const struct es_buffer *b, uint64_t position) {
+    size_t count;
+    struct esdb_parked_entry *list = entries_of(b, &count);
+    size_t at = place_of(list, count, position);
+    return at < count && list[at].position == position && list[at].version != SETTLED ? &list[at] : NULL;
+}
+
+static void remove_settled(struct es_buffer *b) {
+    size_t count, kept = 0;
+    struct esdb_parked_entry *list = entries_of(b, &count);
+    for (size_t i = 0; i < count; i++)
+        if (list[i].version != SETTLED)
+            list[kept++] = list[i];
+    b->len = kept * sizeof *list;
+}
+
+static int put_entry(struct es_buffer *b, struct esdb_parked_entry entry) {
+    if (b->room - b->len < sizeof entry) {
+        remove_settled(b);
+        if (es_buffer_reserve(b, b->len + sizeof entry) < 0)
+            return -ENOMEM;
+    }
+    size_t count;
+    struct esdb_parked_entry *list = entries_of(b, &count);
+    size_t at = place_of(list, count, entry.position);
+    if (at == count || list[at].position != entry.position) {
+        memmove(list + at + 1, list + at, (count - at) * sizeof entry);
+        b->len += sizeof entry;
+    }
+    list[at] = entry;
+    return 0;
+}
+
 /* Applies an event of the stream. -ENOMEM. */
 static int follow(struct es_buffer *b, const struct esdb_event *e) {
-    struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)b->at;
-    size_t count = b->len / sizeof *list, size = sizeof *list;
-    bool parks = fmt_text_is(e->event_type, ES_PARKED_TYPE);
-    bool retries = fmt_text_is(e->event_type, outcome_types[ESDB_PARKED_RETRY]);
     uint64_t position;
     if (!es_json_number(data_of(e), "position", &position))
         return 0;
-    size_t at = place_of(list, count, position);
-    bool there = at < count && list[at].position == position;
-    if (retries && there)
-        list[at].retry = true;
-    if (retries || (!parks && !there))
-        return 0;
-    if (!parks) {
-        memmove(list + at, list + at + 1, (count - at - 1) * size);
-        b->len -= size;
-        return 0;
-    }
-    if (!there) {
-        int rc = es_buffer_reserve(b, size);
-        if (rc < 0)
-            return rc;
-        list = (struct esdb_parked_entry *)(void *)b->at;
-        memmove(list + at + 1, list + at, (count - at) * size);
-        b->len += size;
-    }
-    list[at] = (struct esdb_parked_entry){.position = position, .version = e->version};
+    if (fmt_text_is(e->event_type, ES_PARKED_TYPE))
+        return put_entry(b, (struct esdb_parked_entry){.position = position, .version = e->version});
+    struct esdb_parked_entry *entry = entry_at(b, position);
+    if (entry && fmt_text_is(e->event_type, outcome_types[ESDB_PARKED_RETRY]))
+        entry->retry = true;
+    else if (entry)
+        *entry = (struct esdb_parked_entry){.position = position, .version = SETTLED};
     return 0;
 }
 
@@ -271,6 +297,7 @@ int es_parked_candidates(esdb *db, struct esdb_text name, struct esdb_parked_ent
     int rc = update_cache(db, stream_of(name, room), err);
     if (rc < 0)
         return rc;
+    remove_settled(&db->parked.list);
     if (es_buffer_add_text(&copy, es_buffer_text(&db->parked.list)) < 0)
         return es_fail(err, -ENOMEM, "%s", db->path);
     *list = (struct esdb_parked_entry *)(void *)copy.at;
@@ -304,8 +331,8 @@ int esdb_parked_list_before(esdb *db, struct esdb_text name, uint64_t end, struc
         es_buffer_release(&found);
         return rc;
     }
-    *list = (struct esdb_parked_entry *)(void *)found.at;
-    *count = found.len / sizeof **list;
+    remove_settled(&found);
+    *list = entries_of(&found, count);
     return 0;
 }
 
@@ -321,22 +348,37 @@ bool es_parked_is_outcome(struct esdb_text event_type) {
     return false;
 }
 
-int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err) {
+int es_parked_next_marked(esdb *db, struct esdb_text name, uint64_t from_position, struct esdb_parked_entry *out,
+                          struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
-    const struct esdb_text types[] = {fmt_text(outcome_types[ESDB_PARKED_DONE]),
-                                      fmt_text(outcome_types[ESDB_PARKED_DROPPED])};
-    struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    esdb_query_init(&q);
-    q.types = types;
-    q.type_count = sizeof types / sizeof *types;
-    q.from_position = from_position;
-    int rc = es_newest_event(db, stream_of(name, room), &q, &cursor, &e, err);
-    if (rc == 0)
-        esdb_cursor_close(cursor);
-    *out = rc == 0;
-    return rc < 0 ? rc : 0;
+    size_t count;
+    int rc = update_cache(db, stream_of(name, room), err);
+    if (rc < 0)
+        return rc;
+    const struct esdb_parked_entry *list = entries_of(&db->parked.list, &count);
+    for (size_t i = place_of(list, count, from_position); i < count; i++)
+        if (list[i].retry) {
+            *out = list[i];
+            return 0;
+        }
+    return ESDB_END;
+}
+
+static int lower_to_mark(void *context, const struct esdb_event *e) {
+    uint64_t *lowest = context, position;
+    if (fmt_text_is(e->event_type, outcome_types[ESDB_PARKED_RETRY]) &&
+        es_json_number(data_of(e), "position", &position) && position < *lowest)
+        *lowest = position;
+    return 0;
+}
+
+int es_parked_lowest_marked(esdb *db, struct esdb_text name, uint64_t since_position, uint64_t *lowest,
+                            struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text stream = stream_of(name, room);
+    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    q.from_position = since_position;
+    return es_each_event(db, &q, lower_to_mark, lowest, err);
 }
 
 /* Decodes a string to *at and advances *at. */
@@ -436,19 +478,19 @@ static int add_outcome(esdb_batch *b, struct esdb_text name, int64_t expected, e
     return es_system_add_next(b, stream_of(name, room), expected, outcome_types[outcome], &data, err);
 }
 
-/* Finds the entry of a position. ESDB_END: that event is not parked. */
-static int find_entry(esdb *db, struct esdb_text stream, uint64_t position, struct esdb_parked_entry *out,
-                      struct esdb_error *err) {
+int es_parked_find(esdb *db, struct esdb_text name, uint64_t position, struct esdb_parked_entry *out,
+                   struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text stream = stream_of(name, room);
     struct esdb_event record;
     esdb_cursor *cursor;
     int rc = update_cache(db, stream, err);
     if (rc < 0)
         return rc;
-    const struct esdb_parked_entry *list = (struct esdb_parked_entry *)(void *)db->parked.list.at;
-    const size_t count = db->parked.list.len / sizeof *list, at = place_of(list, count, position);
-    if (at == count || list[at].position != position)
+    const struct esdb_parked_entry *entry = entry_at(&db->parked.list, position);
+    if (!entry)
         return ESDB_END;
-    *out = list[at];
+    *out = *entry;
     rc = es_one_event(db, stream, (int64_t)out->version, &cursor, &record, err);
     if (rc == 0)
         esdb_cursor_close(cursor);
@@ -464,7 +506,7 @@ static int try_outcome(esdb *db, struct esdb_text name, uint64_t position, enum 
     int64_t last;
     int rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err); /* first, so that later records conflict */
     if (rc == 0)
-        rc = find_entry(db, stream, position, &entry, err);
+        rc = es_parked_find(db, name, position, &entry, err);
     if (rc < 0 || (rc == 0 && outcome == ESDB_PARKED_RETRY && entry.retry))
         return rc;
     if (rc == ESDB_END)
@@ -486,6 +528,55 @@ int esdb_parked_mark(esdb *db, struct esdb_text name, uint64_t position, enum es
         rc = try_outcome(db, name, position, mark, b, err);
     esdb_batch_close(b);
     return rc == ES_SUB_OVERTAKEN ? es_system_contended(name, err) : rc;
+}
+
+/* It expects no version, or a holder that parks one event after another would keep it from ever succeeding. That is safe, because
+ * a record about an event that is no longer parked has no effect. */
+int es_parked_mark_all(esdb *db, struct esdb_text name, const uint64_t *positions, size_t count,
+                       enum esdb_parked_mark mark, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    struct esdb_receipt receipt;
+    esdb_batch *b;
+    assert(count <= ES_MARKS_MAX);
+    int rc = update_cache(db, stream_of(name, room), err);
+    if (rc < 0 || (rc = esdb_batch_open(&b)) < 0)
+        return es_fail(err, rc, "%s", db->path);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        const struct esdb_parked_entry *entry = entry_at(&db->parked.list, positions[i]);
+        if (entry && !(entry->retry && mark == ESDB_PARKED_RETRY))
+            rc = add_outcome(b, name, ESDB_ANY, mark, positions[i], err);
+    }
+    if (rc == 0 && esdb_batch_count(b) > 0)
+        rc = esdb_append(db, b, 0, &receipt, err);
+    esdb_batch_close(b);
+    return rc;
+}
+
+struct release {
+    uint64_t position;
+    bool was_behind, is_done;
+};
+
+static int note_release(void *context, const struct esdb_event *e) {
+    struct release *r = context;
+    uint64_t position;
+    if (!es_json_number(data_of(e), "position", &position) || position != r->position)
+        return 0;
+    if (fmt_text_is(e->event_type, ES_PARKED_TYPE))
+        r->was_behind = fmt_text_is(fmt_json_get(data_of(e), "reason"), "\"" ES_PARKED_BEHIND "\"");
+    r->is_done = fmt_text_is(e->event_type, outcome_types[ESDB_PARKED_DONE]);
+    return 0;
+}
+
+int es_parked_was_released(esdb *db, struct esdb_text name, uint64_t position, bool *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text stream = stream_of(name, room);
+    const struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    struct release r = {.position = position};
+    int rc = es_each_event(db, &q, note_release, &r, err);
+    if (rc == 0)
+        *out = r.was_behind && r.is_done;
+    return rc;
 }
 
 static void warn_of_dropped(struct esdb_text name, const struct esdb_parked_entry *list, size_t count) {
@@ -512,7 +603,7 @@ int es_parked_drop_all(esdb *db, struct esdb_text name, struct esdb_error *err) 
         es_fail(err, rc, "%s", db->path);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = add_outcome(b, name, ESDB_ANY, ESDB_PARKED_DROPPED, list[i].position, err);
-        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == DROPS_PER_FRAME)) {
+        if (rc == 0 && (i + 1 == count || esdb_batch_count(b) == ES_MARKS_MAX)) {
             rc = esdb_append(db, b, 0, &receipt, err);
             esdb_batch_clear(b);
         }

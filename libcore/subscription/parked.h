@@ -2,7 +2,10 @@
 #ifndef ES_SUBSCRIPTION_PARKED_H
 #define ES_SUBSCRIPTION_PARKED_H
 
-#include "libcore/index/copy_source.h"
+#include "libcore/esdb.h"
+
+#define ES_PARKED_BEHIND "stream parked" /* the reason of an event that only waits for an earlier one of its stream */
+#define ES_MARKS_MAX 4096                /* records in one append */
 
 /* Like esdb_subscription_park(). ESDB_END: nothing was recorded, because the event was erased or permanently deleted,
  * or is a copy (copies.h) that is stale or no longer exists. */
@@ -26,8 +29,24 @@ int es_parked_count_undecided(const esdb_subscription *s, size_t *out, struct es
 /* Returns whether a record of this type says what became of a parked event. It holds nothing of that event but its position. */
 bool es_parked_is_outcome(struct esdb_text event_type);
 
-/* Sets *out if a parked event was delivered or dropped at or after the position. */
-int es_parked_any_settled(esdb *db, struct esdb_text name, uint64_t from_position, bool *out, struct esdb_error *err);
+/* Finds the entry of a position. ESDB_END: that event is not parked. */
+int es_parked_find(esdb *db, struct esdb_text name, uint64_t position, struct esdb_parked_entry *out,
+                   struct esdb_error *err);
+
+/* Finds the first of es_parked_candidates() at or after a position that is marked for a retry. ESDB_END: none. */
+int es_parked_next_marked(esdb *db, struct esdb_text name, uint64_t from_position, struct esdb_parked_entry *out,
+                          struct esdb_error *err);
+
+/* Lowers *lowest to the position of each event that was marked for a retry since the log ended at `since_position`. */
+int es_parked_lowest_marked(esdb *db, struct esdb_text name, uint64_t since_position, uint64_t *lowest,
+                            struct esdb_error *err);
+
+/* Like esdb_parked_mark() for at most ES_MARKS_MAX events, in one append. Leaves out those that are not parked. */
+int es_parked_mark_all(esdb *db, struct esdb_text name, const uint64_t *positions, size_t count,
+                       enum esdb_parked_mark mark, struct esdb_error *err);
+
+/* Sets *out if the event was last parked with ES_PARKED_BEHIND, and has been delivered since. Reads all records. */
+int es_parked_was_released(esdb *db, struct esdb_text name, uint64_t position, bool *out, struct esdb_error *err);
 
 /* Drops the parked events of a removed subscription, so that a new one of that name does not inherit them. A warning
  * names them. */
