@@ -186,15 +186,23 @@ static int find_follower(struct es_held_streams *h, struct es_consumer *c, struc
     return rc;
 }
 
-int es_held_mark_followers(struct es_held_streams *h, struct es_consumer *c, const struct esdb_parked *p) {
-    uint64_t followers[FOLLOWERS_MAX], position = p->position;
+int es_held_first_follower(struct es_held_streams *h, struct es_consumer *c, const struct esdb_parked *p,
+                           uint64_t *out) {
     struct esdb_parked_entry earlier;
-    size_t count = 0;
     int rc = es_held_find_parked(h, c, p->stream_id, 0, p->position, &earlier);
 
     if (rc != ESDB_END) /* the event is about to be parked again */
-        return rc;
-    while (count < FOLLOWERS_MAX && (rc = find_follower(h, c, p->stream_id, &position)) == 0)
+        return rc == 0 ? ESDB_END : rc;
+    *out = p->position;
+    return find_follower(h, c, p->stream_id, out);
+}
+
+int es_held_mark_followers(struct es_held_streams *h, struct es_consumer *c, const struct esdb_parked *p) {
+    uint64_t followers[FOLLOWERS_MAX], position = 0;
+    size_t count = 0;
+    int rc = es_held_first_follower(h, c, p, &position);
+
+    for (; rc == 0 && count < FOLLOWERS_MAX; rc = find_follower(h, c, p->stream_id, &position))
         followers[count++] = position;
     if (rc < 0 || count == 0)
         return rc < 0 ? rc : 0;

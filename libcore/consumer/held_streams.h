@@ -27,6 +27,10 @@ void es_held_remove(struct es_held_streams *h, struct esdb_text stream_id, uint6
 int es_held_find_parked(struct es_held_streams *h, struct es_consumer *c, struct esdb_text stream_id, uint64_t from,
                         uint64_t to, struct esdb_parked_entry *out);
 
+/* Finds the position of the first event that was parked only behind this one. ESDB_END: there is none. */
+int es_held_first_follower(struct es_held_streams *h, struct es_consumer *c, const struct esdb_parked *p,
+                           uint64_t *out);
+
 /* Call before an event is retried: marks the events for a retry that were parked only behind it. 0 or a code. */
 int es_held_mark_followers(struct es_held_streams *h, struct es_consumer *c, const struct esdb_parked *p);
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/base/number.h"
 #include "libcore/consumer/held_streams.h"
 #include "libcore/consumer/rereader.h"
 #include "libcore/subscription/parked.h"
@@ -95,11 +96,23 @@ static int show(struct preview *v, const struct esdb_event *e) {
     return rc != 0 ? rc : es_consumer_stop_if_in_doubt(c, e->position);
 }
 
+/* The real run would mark it for a retry. */
+static int release_follower(struct preview *v, const struct esdb_parked *p) {
+    uint64_t position;
+    int rc = es_held_first_follower(&v->held, v->c, p, &position);
+    struct esdb_parked_entry *entry =
+        rc == 0 ? bsearch(&position, v->parked, v->parked_count, sizeof *entry, es_by_number) : NULL;
+
+    if (entry)
+        entry->retry = true;
+    return rc == ESDB_END ? 0 : rc;
+}
+
 static int show_retry(struct preview *v, struct es_rereader *reader, const struct esdb_parked *p) {
     struct esdb_event e;
     int rc = es_consumer_replay_covers(v->c, p, es_sub_checkpoint_of(&v->checkpoints, p->stream_id));
 
-    if (rc != 0)
+    if (rc != 0 || (rc = release_follower(v, p)) != 0)
         return rc;
     rc = es_consumer_read_retry(v->c, reader, p, &e);
     if (rc == ESDB_END)

@@ -20,6 +20,7 @@ marks() { esdb-read --system '$parked:n' -t '$parked-retry' --count; }
     fail_at != 1
     assert_equal "$(parked)" '1 2 3'
     esdb-sub parked retry n 1
+    assert_equal "$(esdb-tail --name n --dry-run | jq .version | xargs)" '1 2 3'
     assert_equal "$(handle)" 123
     assert_equal "$(parked)" ''
     esdb-sub parked retry n 2
