@@ -357,6 +357,7 @@ int es_cursor_test(esdb_cursor *c, uint64_t position, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     es_cursor_enter(stored, DONE);
+    stored->flags |= ES_MAY_SKIP; /* it delivers nothing, and a removed event does not match */
     stored->seen = stored->to_position = position;
     rc = plan_again(stored, &v, err);
     while (rc == 0 || rc == ESDB_ESELECT) { /* to the end, so that nothing stays queued for jq */

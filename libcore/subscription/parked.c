@@ -376,7 +376,7 @@ int es_parked_lowest_marked(esdb *db, struct esdb_text name, uint64_t since_posi
                             struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text stream = stream_of(name, room);
-    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     q.from_position = since_position;
     return es_each_event(db, &q, lower_to_mark, lowest, err);
 }
@@ -571,7 +571,7 @@ static int note_release(void *context, const struct esdb_event *e) {
 int es_parked_was_released(esdb *db, struct esdb_text name, uint64_t position, bool *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text stream = stream_of(name, room);
-    const struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM | ES_MAY_SKIP);
+    const struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     struct release r = {.position = position};
     int rc = es_each_event(db, &q, note_release, &r, err);
     if (rc == 0)

@@ -89,7 +89,7 @@ next_run_has() {
     run esdb-tail --name m 'o*' --select 'if .data.n == 3 then error else true end' --ack stdin <<<4
     esdb-sub parked drop m 3
     next_run_has '0 1 2 5 6 7' m
-    assert_equal "$(esdb-sub parked list m --json)" ''
+    assert_empty_stdout esdb-sub parked list m --json
 }
 
 @test "version 1.3 continues after the recorded answers" {

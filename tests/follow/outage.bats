@@ -22,7 +22,7 @@ marks() { esdb-read --system '$parked:n' -t '$parked-retry' --count; }
     esdb-sub parked retry n 1
     assert_equal "$(esdb-tail --name n --dry-run | jq .version | xargs)" '1 2 3'
     assert_equal "$(handle)" 123
-    assert_equal "$(parked)" ''
+    assert_empty_stdout esdb-sub parked list n
     esdb-sub parked retry n 2
     run -4 esdb-sub parked retry n 1
     run -4 esdb-sub parked drop n 2
@@ -35,7 +35,7 @@ marks() { esdb-read --system '$parked:n' -t '$parked-retry' --count; }
     fail_at != 0
     assert_equal "$(parked)" '0 1 2 3'
     esdb-sub parked drop n 0
-    assert_equal "$(handle)" ''
+    assert_empty_stdout handle
     esdb-sub parked retry n 1
     fail_at != 2
     assert_equal "$(parked)" '2 3'
