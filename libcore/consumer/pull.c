@@ -172,7 +172,7 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         rc = park(t, d, why);
     else if (d->parked || es_replay_is_delivering(&t->c.replay, d->position))
         rc = es_consumer_retried(&t->c, d->position);
-    if (holds_streams(t) && t->c.parked > parked) /* they are parked behind it, whatever the client says of them */
+    if (t->c.parking.mode != ES_PARK_EVENT && t->c.parked > parked) /* they must not overtake it */
         es_in_flight_redo_behind(&t->flight, d);
     t->has_stopped |= t->c.parking.mode == ES_PARK_STOP && t->c.parked > parked;
     if (rc == 0)

@@ -91,6 +91,13 @@ marks() { esdb-read --system '$parked:n' -t '$parked-retry' --count; }
     assert_equal "$(parked)" '0 1 2'
 }
 
+@test "--window: nor do they count with --park stop" {
+    events 3 s | esdb-append -q
+    run -123 esdb-tail --name n s --once --retries 0 --park stop --exec-loop --window 8 -- sed -u -e 1cfail -e cok
+    esdb-sub parked retry n 0
+    assert_equal "$(handle)" 012
+}
+
 @test "retries are tested one by one with the same filter, also where it needs jq or upcasts" {
     for upcast in '' --upcast; do
         for n in 1 2 3 4 5; do printf '{"event_type":"T","data":{"n":%d}}\n' "$n"; done | esdb-append -q "s$upcast"
