@@ -182,7 +182,11 @@ static int follow(struct tail *t, struct es_follower *f) {
     if (!t->is_stopping && !cmd_lease_has_lapsed())
         cmd_notify("STOPPING=1");
 
-    int of_select = cmd_report_select(end.cursor);
+    struct esdb_explain read;
+
+    esdb_cursor_explain(end.cursor, &read);
+
+    int of_select = read.failed > end.unselected_earlier ? cmd_report_failed_select(&read) : 0;
 
     status = status ? status : of_select;
     return status == 0 && t->exit_status && end.settled == 0 ? ES_EXIT_NOT_FOUND : status;

@@ -65,6 +65,7 @@ struct es_consumer {
     uint64_t settled;                     /* total number */
     uint64_t parked;                      /* by this process, except `unselected` */
     uint64_t unselected;                  /* events on which the selector has failed */
+    uint64_t unselected_earlier;          /* others, which an earlier holder has parked and reported */
     struct esdb_subscription_counts more; /* since the checkpoint */
     uint64_t attended_ms;                 /* when es_consumer_attend() last ran */
     struct es_retries retries;

@@ -87,6 +87,7 @@ struct es_follower_state es_follower_state(const struct es_follower *f) {
                                       .settled = c->settled,
                                       .parked = c->parked,
                                       .unselected = c->unselected,
+                                      .unselected_earlier = c->unselected_earlier,
                                       .unanswered = f->t.flight.count - f->t.flight.waiting,
                                       .passed_code = c->passed_code};
 }

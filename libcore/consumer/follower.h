@@ -39,6 +39,7 @@ struct es_follower_state {
     const char *selector;    /* JSON, of a subscription that it follows */
     bool has_stopped;        /* at an event that it has parked with ES_PARK_STOP */
     uint64_t settled, parked, unselected, unanswered;
+    uint64_t unselected_earlier; /* failures of the selector that the cursor counts, and an earlier run has reported */
 
     /* Without a subscription. */
     uint64_t position; /* everything before it is settled */

@@ -85,10 +85,12 @@ next_run_has() {
     esdb-sub info m | jq_true '.delivered == 8'
 }
 
-@test "an event that --select has parked after the checkpoint is not parked again" {
+@test "an event that --select has parked after the checkpoint is not parked or reported again" {
     run esdb-tail --name m 'o*' --select 'if .data.n == 3 then error else true end' --ack stdin <<<4
     esdb-sub parked drop m 3
-    next_run_has '0 1 2 5 6 7' m
+    run -0 esdb-tail --name m --dry-run
+    run -0 esdb-tail --name m --once
+    assert_equal "$(positions <<<"$output")" '0 1 2 5 6 7'
     assert_empty_stdout esdb-sub parked list m --json
 }
 
