@@ -7,8 +7,11 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "format/tombstone_record.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/stream_filter.h"
 #include "libcore/query/one_event.h"
+#include "libcore/schema/schema_compare.h"
 #include "libcore/subscription/subscription.h"
 
 #define TRIES 5 /* of a record, while others write to the subscription */
@@ -140,6 +143,53 @@ static int check_since(const esdb_subscription *s, uint64_t version, struct esdb
     return rc == 0 ? ESDB_END : rc;
 }
 
+struct undeletions {
+    struct es_stream_filter streams;
+    bool is_found;
+};
+
+static int note_undeletion(void *context, const struct esdb_event *e) {
+    struct undeletions *u = context;
+
+    u->is_found = es_stream_filter_wants(&u->streams, fmt_name_after(e->stream_id, FMT_META_PREFIX));
+    return u->is_found ? ESDB_END : 0;
+}
+
+/* ESDB_END: a stream of the selection was undeleted at or after the position. */
+static int check_undeletions(esdb *db, const struct esdb_query *selection, uint64_t position, struct esdb_error *err) {
+    const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_UNDELETED));
+    struct esdb_query q = es_erasures_query(position);
+    struct undeletions u = {0};
+    int rc = es_stream_filter_init(&u.streams, selection, err);
+
+    if (rc != 0)
+        return rc;
+    q.types = &type;
+    q.type_count = 1;
+    rc = es_each_event(db, &q, note_undeletion, &u, err);
+    es_stream_filter_release(&u.streams);
+    return rc == 0 && u.is_found ? ESDB_END : rc;
+}
+
+/* ESDB_END: the selector may match more events than when the log ended at the position, so the record would skip some. */
+static int check_selection(const esdb_subscription *s, uint64_t position, struct esdb_error *err) {
+    enum es_schema_difference schemas = ES_SCHEMAS_SAME;
+    esdb_selector *selector;
+    int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
+
+    if (rc != 0)
+        return rc;
+
+    const struct esdb_query *q = esdb_selector_query(selector);
+
+    if (q->select.at || q->match.at || q->type_count > 0 || q->where_count > 0 || q->tag_count > 0)
+        rc = es_schemas_compare(s->db, q, position, &schemas, err);
+    if (rc == 0)
+        rc = schemas == ES_SCHEMAS_DIFFERENT ? ESDB_END : check_undeletions(s->db, q, position, err);
+    esdb_selector_close(selector);
+    return rc;
+}
+
 static bool take_number(struct fmt_json_walk *walk, uint64_t *out) {
     struct esdb_text element;
 
@@ -165,8 +215,9 @@ static int take_lanes(struct es_recorded_answers *r, struct esdb_text data) {
 }
 
 /* Likewise. */
-static int take_record(struct es_recorded_answers *r, const esdb_subscription *s, struct esdb_text data,
+static int take_record(struct es_recorded_answers *r, const esdb_subscription *s, const struct esdb_event *record,
                        struct esdb_error *err) {
+    const struct esdb_text data = record->data;
     uint64_t until, position = 0, step;
     struct esdb_text open, element;
     struct fmt_json_walk walk;
@@ -185,7 +236,7 @@ static int take_record(struct es_recorded_answers *r, const esdb_subscription *s
         if (es_buffer_add(&r->open, &position, sizeof position) != 0)
             return -ENOMEM;
     }
-    if ((rc = check_since(s, r->state, err)) == 0)
+    if ((rc = check_since(s, r->state, err)) == 0 && (rc = check_selection(s, record->position, err)) == 0)
         r->until = until;
     return rc;
 }
@@ -199,7 +250,7 @@ static int read_newest(struct es_recorded_answers *r, const esdb_subscription *s
     if (rc != 0)
         return rc;
     if ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        rc = take_record(r, s, e.data, err);
+        rc = take_record(r, s, &e, err);
     esdb_cursor_close(cursor);
     return rc;
 }

@@ -120,6 +120,23 @@ next_run_has() {
     next_run_has '4 6' moved
 }
 
+@test "an undeletion or a schema that makes the selector match more skips nothing" {
+    esdb-stream delete o3
+    acknowledge '2 4' undeleted 'o*'
+    acknowledge 2 unrelated o0 o2
+    esdb-stream undelete o3
+    next_run_has '0 1 2 3 4 5 6 7' undeleted
+    next_run_has 0 unrelated
+
+    acknowledge '2 4' renamed 'o*' --upcast -t Even
+    acknowledge '2 4' plain 'o*' -t Even
+    acknowledge '2 4' unfiltered 'o*' --upcast
+    esdb-schema register -q Even --renamed-from Odd --version 2
+    next_run_has '0 1 2 3 4 5 6 7' renamed
+    next_run_has '0 6' plain
+    next_run_has '0 1 3 5 6 7' unfiltered
+}
+
 @test "over HTTP, a change and a seek say so in a header" {
     acknowledge '2 4' changed 'o*' -t Even
     acknowledge '2 4' moved 'o*'
