@@ -27,16 +27,16 @@ static int find_unread(struct es_consumer *c, const esdb_link *l, const struct e
 }
 
 /* Returns 0 if copies were deleted before the subscription had read them, ESDB_END if not, or an error. */
-static int find_lost_copy(struct es_consumer *c, const esdb_link *l) {
+static int find_lost_copy(struct es_consumer *c, const esdb_link *l, uint64_t *source) {
     esdb_selector *selector;
-    uint64_t from, source;
+    uint64_t from;
     int rc = esdb_selector_read(fmt_text(c->sub->record.selector), &selector, &c->err);
 
     if (rc != 0)
         return rc;
     rc = find_unread(c, l, esdb_selector_query(selector), &from);
     if (rc == 0)
-        rc = es_link_find_deleted_copy(l, esdb_selector_query(selector), from, &source, &c->err);
+        rc = es_link_find_deleted_copy(l, esdb_selector_query(selector), from, source, &c->err);
     esdb_selector_close(selector);
     return rc;
 }
@@ -45,7 +45,11 @@ static int find_lost_copy(struct es_consumer *c, const esdb_link *l) {
  * or an error. */
 static int warn_of_change(struct es_consumer *c, const esdb_link *l) {
     const char *advice = ES_ADVICE("--no-warn saved-state");
+    uint64_t source = 0;
+    const int lost = find_lost_copy(c, l, &source);
 
+    if (lost < 0 || es_link_begins_with(l, source))
+        return lost < 0 ? lost : ESDB_END;
     if (es_link_exists(l) && es_link_may_repeat(l)) {
         es_warn(
             ES_WARN_SAVED_STATE,
@@ -56,7 +60,7 @@ static int warn_of_change(struct es_consumer *c, const esdb_link *l) {
     }
 
     const bool has_gap = es_link_exists(l) && l->checkpoint.leaves_gap;
-    const int rc = has_gap ? 0 : find_lost_copy(c, l);
+    const int rc = has_gap ? 0 : lost;
 
     if (rc == 0)
         es_warn(

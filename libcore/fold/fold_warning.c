@@ -234,11 +234,11 @@ static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_quer
     const bool may_repeat = es_link_exists(l) && es_link_may_repeat(l);
     const char *effect = NULL, *advice = "--change starts over from the copies that exist now; " IF_INTENDED;
     struct esdb_error what = {0};
-    uint64_t source;
-    const int rc = may_repeat ? ESDB_END : es_link_find_deleted_copy(l, q, run->passed, &source, err);
-    if (rc < 0)
-        return rc;
-    if (rc == 0) {
+    uint64_t source = 0;
+    const int rc = es_link_find_deleted_copy(l, q, run->passed, &source, err);
+    if (rc < 0 || es_link_begins_with(l, source))
+        return rc < 0 ? rc : 0;
+    if (rc == 0 && !may_repeat) {
         effect = "the projection misses events whose copies were deleted before it had folded them";
         advice = LINK_ADVICE;
     } else if (run->will_save && has_gap) {

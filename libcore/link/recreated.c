@@ -129,6 +129,10 @@ int es_link_find_deleted_copy(const esdb_link *l, const struct esdb_query *selec
     return rc;
 }
 
+bool es_link_begins_with(const esdb_link *l, uint64_t source) {
+    return es_link_exists(l) && source > 0 && l->record.start == source;
+}
+
 static void advise_starting_at(const esdb_link *l, uint64_t position, char advice[ES_WARNING_ROOM]) {
     snprintf(
         advice, ES_WARNING_ROOM,

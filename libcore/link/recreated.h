@@ -16,6 +16,9 @@ uint64_t es_link_first_left_out(const esdb_link *earlier, const struct esdb_link
 int es_link_find_deleted_copy(const esdb_link *l, const struct esdb_query *selection, uint64_t from, uint64_t *source,
                               struct esdb_error *err);
 
+/* Returns whether the link begins with that source, as es_warn_of_recreated_link() advises. The reader then gets each event once. */
+bool es_link_begins_with(const esdb_link *l, uint64_t source);
+
 /* Call it after a creation. `earlier` is what es_link_load() gave just before, and `selector` is d->selection as JSON. */
 void es_warn_of_recreated_link(const esdb_link *earlier, const struct esdb_link_definition *d,
                                struct esdb_text selector);

@@ -123,7 +123,7 @@ copy_and_fold() {
     run_advice 'subscription behind'
     esdb-link create l s --jq . --from "$(grep -om1 'pos:[0-9]*' warnings)"
     esdb-link run --once
-    assert_equal "$(delivered behind)" 3
+    assert_equal "$(delivered behind --strict), $(total)" '3, 6'
 }
 
 @test "readers that had caught up go on in silence, while running and after a scavenge too" {
