@@ -18,6 +18,7 @@
 #include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_progress.h"
+#include "libcore/retention/erase_snapshots.h"
 #include "libcore/retention/needs.h"
 #include "libcore/stream/erase_by_id.h"
 
@@ -363,8 +364,10 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
         warn_of_former_paths(s, hidden_too);
     if (rc == 0)
         rc = check_archives(&s, err);
-    if (rc == 0 && x->gap.code == 0)
+    if (rc == 0 && x->gap.code == 0) {
+        es_erasing_warn_of_snapshots(x, db, q);
         rc = check_copies(&s, q, err);
+    }
     esdb_archive_close(s.by_policy);
     return rc;
 }

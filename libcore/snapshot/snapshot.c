@@ -61,7 +61,7 @@ void es_snapshot_walk_release(struct es_snapshot_walk *w) {
     w->cursor = NULL;
 }
 
-static bool decode(const struct esdb_event *e, struct fmt_snapshot *out) {
+bool es_snapshot_decode(const struct esdb_event *e, struct fmt_snapshot *out) {
     struct fmt_event f = {.event_type = e->event_type,
                           .data = e->data,
                           .metadata = e->metadata,
@@ -99,7 +99,7 @@ int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, stru
                           struct esdb_error *err) {
     int rc;
     while ((rc = next_record(w, e, err)) == 0) {
-        if (!decode(e, s))
+        if (!es_snapshot_decode(e, s))
             continue;
         if (!w->begun) {
             w->begun = true;

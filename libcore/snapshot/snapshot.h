@@ -6,6 +6,9 @@
 #include "libcore/base/buffer.h"
 #include "libcore/index/tombstones.h"
 
+/* fmt_snapshot_decode() for an event from a cursor. */
+bool es_snapshot_decode(const struct esdb_event *e, struct fmt_snapshot *out);
+
 /* Iterates over the valid snapshots of a stream as of a position, most recently saved first. If two have
  * the same version, the first one returned wins. It ends at a gap in the records, since that may have held deletions. */
 struct es_snapshot_walk {

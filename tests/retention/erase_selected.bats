@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # esdb-scavenge --erase-selected.
 load ../lib/load
+load ../lib/http
 
 setup() {
     esdb_setup
@@ -10,6 +11,10 @@ setup() {
         esdb-append -q -t B --no-data "$stream"
     done
     esdb-append -q -t A --no-data --tag ann --event-id same other
+}
+
+teardown() {
+    stop_server
 }
 
 @test "it erases what the dry run lists, hidden and archived events too, and no other event with that id" {
@@ -51,4 +56,54 @@ setup() {
     assert_output --partial 'stored as B, a former type of R'
     run -0 esdb-scavenge --erase-selected p-live -t R -t A -t 'B*'
     refute_output --partial former
+}
+
+# expired_order STREAM [OPTION...]: only a snapshot, or an archive, has the address in the first event.
+expired_order() {
+    esdb-append -q --data-json '{"address":"Elm Street"}' -t Placed --tag bob "$1"
+    esdb-fold --save-snapshot "$1" >/dev/null
+    esdb-append -q --data-json '{"paid":true}' -t Paid "$1"
+    esdb-scavenge -q --keep 1 "$@"
+}
+
+# Only sealed segments lose removed events, and an erasure seals the active one.
+seal_and_compact() {
+    esdb-append -q -t Filler --no-data --event-id filler filler
+    esdb-scavenge -q --erase filler
+}
+
+@test "it warns of snapshots of events that it cannot search, keeps its status, and its advice works" {
+    expired_order order-1
+    expired_order order-2
+    seal_and_compact
+    run -0 esdb-scavenge --strict --erase-selected --dry-run --all --tag ann
+    assert_output --regexp 'warning: order-1, order-2: snapshots may keep .*\[remaining-copies\]'
+    start_server
+    run -0 esdb-scavenge -S "$URL" -q --strict --erase-selected --all --tag ann
+    assert_output --regexp 'warning: order-1, order-2: snapshots may keep .*\[remaining-copies\]'
+    run -0 esdb-snapshot load order-1
+    assert_output --partial 'Elm Street'
+
+    esdb-snapshot delete -q order-1
+    run -4 esdb-scavenge --erase-selected order-1 --tag bob
+    assert_output --partial 'order-1: snapshots may keep'
+    esdb-stream delete --hard --confirm order-1 order-1
+    echo '{"address":null}' | esdb-snapshot save -q --version 0 -m fold=tagged order-2
+    esdb-stream set --max-count 1 "\$snapshot:order-2"
+    esdb-scavenge -q
+    run -1 grep -rl 'Elm Street' "$ESDB_STORE"
+    assert_equal "$(esdb-fold order-2)" '{"address":null,"paid":true}'
+}
+
+@test "it is silent about snapshots that it has searched, that it erases, or that are outside its streams" {
+    expired_order order-archived --archive
+    expired_order order-erased
+    esdb-append -q -t A --data-json '{}' --tag ann order-erased
+    esdb-fold --save-snapshot order-erased
+    esdb-stream set --max-count 1 "\$snapshot:order-erased"
+    expired_order invoice
+    seal_and_compact
+    expired_order order-hidden --no-compact
+    run -0 esdb-scavenge -q --erase-selected 'order-*' --tag ann
+    refute_output --partial remaining-copies
 }
