@@ -17,8 +17,10 @@
 #include "libcore/query/removals.h"
 #include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/retention/erased_hidden.h"
 #include "libcore/retention/erased_remains.h"
 #include "libcore/stream/delete.h"
+#include "libcore/stream/origin.h"
 
 #define REASON FMT_TEXT("restored")
 
@@ -27,7 +29,8 @@ struct taking {
     uint64_t count; /* streams, and events that were visible */
     bool changed;
     bool only_counts;
-    struct esdb_text *names; /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
+    struct es_coverage hidden; /* with only_counts: the events that were not visible */
+    struct esdb_text *names;   /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
     size_t name_count;
     struct esdb_error *err;
 };
@@ -105,7 +108,11 @@ static int erase(struct taking *t, struct esdb_text stream, uint64_t version, ui
         return rc;
     t->count += version >= tombstones.first_version;
     t->changed = true;
-    return t->only_counts ? 0 : es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
+    if (!t->only_counts)
+        return es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
+    if (version < tombstones.first_version)
+        es_coverage_put(&t->hidden, es_origin_name(t->to->settings.user.store_id, stream), version, version);
+    return 0;
 }
 
 static int take_erasure(struct taking *t, struct esdb_text stream, const struct esdb_event *decision) {
@@ -157,10 +164,14 @@ static int is_same_stream(struct taking *t, struct esdb_text stream, bool *out) 
     return rc == 0 && here && there && here != there ? may_be_same_append(t, first.position, out) : rc;
 }
 
+/* A stream counts even if it shows no event, since its name was erased too. */
 static int count_stream(struct taking *t, struct esdb_text stream) {
-    int64_t version = -1;
-    int rc = esdb_stream_version_at(t->to, stream, UINT64_MAX, &version, t->err);
-    t->count += rc == 0 && version >= 0;
+    struct es_stream_tombstones tombstones;
+    int64_t last = -1;
+    int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, t->err);
+    if (rc == 0)
+        rc = es_stream_version_before(t->to, stream, UINT64_MAX, &last, t->err);
+    t->count += rc == 0 && !tombstones.closed && (last >= 0 || tombstones.first_version > 0);
     return rc;
 }
 
@@ -233,6 +244,11 @@ int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *
     struct taking t = {.from = from, .to = to, .only_counts = true, .err = err};
     int rc = take_all(&t);
     *out = t.count > 0;
+    if (rc == 0)
+        rc = es_coverage_join(&t.hidden, err);
+    if (rc == 0 && !*out && t.hidden.ranges.len > 0)
+        rc = es_store_has_data_of(to, &t.hidden, out, err);
+    es_coverage_release(&t.hidden);
     return rc == 0 && !*out ? es_unfinished_erasures_are_missing(from, to, out, err) : rc;
 }
 

@@ -28,6 +28,40 @@ END
     assert_line "$MAYBE"
 }
 
+@test "a restore warns of an erased event that is hidden, archived, or left only in a snapshot" {
+    for kind in deleted truncated archived snapshot elsewhere; do
+        new_store "$kind" --durability none
+        printf '{"event_id":"e%s","event_type":"T","data":{"n":1}}\n' 1 2 | esdb-append -q ann
+        esdb-append -q -t T --no-data --event-id seal other
+        [ $kind != snapshot ] || esdb-fold --save-snapshot ann
+        case $kind in
+        deleted) esdb-stream delete ann ;;
+        truncated) esdb-scavenge -q --keep 1 --no-require-snapshot --no-compact ann ;;
+        archived) esdb-scavenge -q --keep 1 --no-require-snapshot --archive ann ;;
+        *) mkdir "cold-$kind" && esdb-stream set --archive="$PWD/cold-$kind" ann &&
+            esdb-scavenge -q --keep 1 --no-require-snapshot ann ;;
+        esac
+        [[ $kind = deleted || $kind = truncated ]] || esdb-scavenge -q --erase seal
+        esdb-backup -q --copy "backup-$kind"
+        esdb-scavenge -q --erase e1
+        run -0 esdb-backup restore -q "backup-$kind" "new-$kind"
+        if [ $kind = elsewhere ]; then # the backup has nothing of the event
+            refute_output --partial 'is back'
+        else
+            assert_output --partial "is back in new-$kind"
+        fi
+    done
+}
+
+@test "a restore warns of a permanently deleted stream that was only deleted in the backup" {
+    backed_up
+    esdb-stream delete bob
+    esdb-backup -q --copy ./backup
+    esdb-stream delete --hard --confirm bob bob
+    run -0 esdb-backup restore -q backup new
+    assert_output --partial 'is back in new'
+}
+
 @test "a restore warns if erased data is back, and its advice works" {
     for removal in 'esdb-scavenge -q --erase e1 --reason asked' 'esdb-stream delete --hard --confirm bob bob'; do
         backed_up
