@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/base/shell_word.h"
 #include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
+#include "libcore/retention/erased_remains.h"
 
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup_request *request,
                     struct esdb_error *err) {
@@ -13,6 +15,7 @@ int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup
                                    .configured_archive = request->configured_archive,
                                    .manifest.with_archive = request->with_archive,
                                    .start.clock_us = es_clock_us()};
+    s->began_with_erased_data = request->with_archive && es_log_may_have_erased_data(db);
     db->borrowers++; /* or a look-up on the way would follow a merge, and the listed segments would be missing */
     int rc = es_horizon_all(db, &s->visible, err);
     if (rc == 0)
@@ -65,8 +68,19 @@ int es_backup_manifest(struct es_backup_source *s, struct es_buffer *out) {
     return es_manifest_print(m, out);
 }
 
+/* The log is asked before it is copied, because a scavenge may clean it meanwhile, and afterwards, because of new erasures. */
+static void warn_of_erased_data(const struct es_backup_source *s) {
+    if (s->began_with_erased_data || es_log_may_have_erased_data(s->db))
+        es_warn(ES_WARN_REMAINING_COPIES,
+                "the backup may hold erased data that no scavenge had removed from the log; run esdb-scavenge -S %s "
+                "--compact-only, and back up again",
+                ES_SHELL_WORD(s->db->path));
+}
+
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
     s->db->borrowers--;
+    if (rc >= 0 && s->manifest.with_archive)
+        warn_of_erased_data(s);
     free(s->names);
     es_buffer_release(&s->gaps);
     es_manifest_release(&s->manifest);

@@ -83,3 +83,8 @@ int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err) {
     es_tombstones_close(tombstones);
     return rc;
 }
+
+bool es_log_may_have_erased_data(esdb *db) {
+    bool has_some = false;
+    return es_log_has_erased_data(db, &has_some, NULL) != 0 || has_some;
+}

@@ -9,7 +9,10 @@
  * costs one look-up for each such event and stream, and what es_each_forgotten_remainder() does. */
 int es_log_has_erased_data(esdb *db, bool *out, struct esdb_error *err);
 
-/* The same for one stream. */
+/* For a backup, which gets the log as it is: returns false only if the log is known to have no such data. */
+bool es_log_may_have_erased_data(esdb *db);
+
+/* Like es_log_has_erased_data(), for one stream. */
 struct es_tombstones;
 int es_stream_has_erased_data(esdb *db, const struct es_tombstones *tombstones, struct esdb_text stream, bool *out,
                               struct esdb_error *err);

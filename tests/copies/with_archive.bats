@@ -195,6 +195,22 @@ END
     assert_output --partial incomplete-erasure
 }
 
+@test "erased data in the log gets a warning that keeps the status, and its advice works" {
+    esdb-append -q -t A --data-json '"Elm Street"' customer
+    esdb-stream delete --hard --confirm customer customer
+    for target in bk --tar=bk.tar; do
+        run -0 esdb-backup -q --strict --with-archive "$target"
+        assert_output --regexp 'may hold erased data.* --compact-only, .*\[remaining-copies\]'
+    done
+    run -0 esdb-backup -q bk # the target remembers the option
+    assert_output --partial remaining-copies
+    run -0 esdb-backup -q plain
+    assert_output ''
+    esdb-scavenge -q --compact-only
+    backs_up_silently
+    run -1 grep -rl 'Elm Street' bk
+}
+
 @test "a kept copy with an erased event gives status 9" {
     backs_up_silently
     esdb-scavenge -q --erase e2
