@@ -33,6 +33,7 @@ static const struct es_option restore_options[] = {
     {0, "to", "WHEN", .help = "restore up to a TIME, or up to the event at pos:N; default: everything"},
     {0, "erasures", "STORE", .help = "reapply the erasures and revocations that STORE has recorded since"},
     {0, "no-erasures", NULL, "with --to: do not reapply later erasures and revocations", .flags = ES_NEWER},
+    {0, "archive", "DIR", "leave out the archives that DIR has, and read them there", .flags = ES_SINCE_1_4 | ES_ONCE},
     {0, "salvage", NULL, "recover the intact events of a damaged backup or store", .flags = ES_NEWER},
     {0},
 };
@@ -62,8 +63,8 @@ static const struct cmd_tool tool = {
                 "list TARGET\n"
                 "forget TARGET HISTORY\n"
                 "--verify BACKUP\n"
-                "restore [--to WHEN] [--erasures STORE] [--copy] BACKUP TARGET\n"
-                "restore --salvage [--erasures STORE] DAMAGED TARGET",
+                "restore [--to WHEN] [--erasures STORE] [--archive=DIR] [--copy] BACKUP TARGET\n"
+                "restore --salvage [--erasures STORE] [--archive=DIR] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
     .main_options = "with-archive follow tar verify to salvage store",
     .examples = "# later runs copy the active segment and new or rewritten ones\n"
@@ -71,6 +72,8 @@ static const struct cmd_tool tool = {
                 "esdb-backup --verify shop.backup\n"
                 "# a store as it was after the event at position 2\n"
                 "esdb-backup restore --to pos:2 shop.backup before\n"
+                "# archives that are in cold stay there, and take no room in the store\n"
+                "mkdir -p cold && esdb-backup restore --archive=cold shop.backup small\n"
                 "# send only what is new; without --once, every second\n"
                 "esdb-backup -S shop --follow --once shop.target\n"
                 "esdb-backup list shop.target\n"
@@ -202,16 +205,20 @@ static int restore(struct request *q, const char *target) {
     const struct esdb_verify_options salvage = {.finding = show_loss, .context = &losses};
     const struct es_restoring how = {.o = {cmd_has("copy"), to.position, to.until_us, cmd_text("erasures")},
                                      .salvage = q->salvage ? &salvage : NULL,
+                                     .archive = cmd_text("archive"),
                                      .checks_past = true,
                                      .names_erased = !q->quiet || cmd_has("to"),
                                      .skips_erasures = cmd_has("no-erasures")};
     cmd_progress_begin(&q->progress, "restored");
     int rc = es_restore_from(&q->backup, target, &how, &r, &err);
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
+    if (es_is_full(rc))
+        cmd_backup_tell_archive_option(q->backup.where, how.archive);
     if (status == 0 && !how.o.erasures && !how.skips_erasures)
         cmd_backup_tell_erasures(target, !q->quiet && !q->json && !is_salvage_of_store(q));
-    if (status == 0 && (!q->quiet || es_is_watched()) && es_backup_has_outside_archives(q->backup.where))
-        cmd_backup_tell_last_step(target);
+    if (status == 0 && (!q->quiet || es_is_watched()) &&
+        (how.archive || es_backup_has_outside_archives(q->backup.where)))
+        cmd_backup_tell_last_step(target, how.archive);
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
     if (status == 0)
@@ -243,9 +250,10 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         int operands;
         const char *name, *usage, *options, *if_continuous, *if_ordinary;
     } forms[] = {
-        {restores && cmd_has("salvage"), RESTORE, 3, "--salvage", "DAMAGED and TARGET", "salvage erasures quiet json",
-         "history", ""},
-        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures quiet json", "history no-erasures", "copy"},
+        {restores && cmd_has("salvage"), RESTORE, 3, "--salvage", "DAMAGED and TARGET",
+         "salvage erasures archive quiet json", "history", ""},
+        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures archive quiet json", "history no-erasures",
+         "copy"},
         /* A single operand is a directory, even if it is named list or forget. */
         {args->count > 1 && strcmp(word, "list") == 0, LIST, 2, "list", "one TARGET", "json", "", ""},
         {args->count > 1 && strcmp(word, "forget") == 0, FORGET, 3, "forget", "TARGET and HISTORY", "quiet json", "",
@@ -261,6 +269,8 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         form++;
     if (args->count == 2 && strcmp(word, "verify") == 0)
         cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
+    if (!restores && cmd_was_given("archive"))
+        cmd_usage_error("--archive requires restore; a backup includes outside archives with --with-archive");
     if (args->count == form->operands + 1 && !cmd_was_given("store") && form->action != CHECK &&
         es_has_word(form->options, "store"))
         cmd_usage_error("%s takes %s; name the store with -S STORE", form->name, form->usage);

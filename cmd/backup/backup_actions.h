@@ -35,8 +35,12 @@ uint64_t cmd_backup_begin(esdb *db);
 /* Names the locations of archives that a backup leaves out. With --quiet, only a person is told, and only of directories. */
 void cmd_backup_tell_places(esdb *db);
 
-/* After the restore of a backup that includes outside archives: says how the new store stops using their directories. */
-void cmd_backup_tell_last_step(const char *store);
+/* After the restore of a backup that includes outside archives, or with --archive: says how the new store takes over their
+ * directories, or stops using them. `archive` is the directory of that option, or NULL. */
+void cmd_backup_tell_last_step(const char *store, const char *archive);
+
+/* After a restore has filled the disk: says how the backup's archives can stay outside the store. */
+void cmd_backup_tell_archive_option(const char *backup, const char *archive);
 
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);

@@ -2,6 +2,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
 #include "format/system_streams.h"
@@ -27,19 +29,18 @@ void cmd_backup_tell_places(esdb *db) {
         (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
 }
 
-static void advise_relocation(esdb *db, const char *store) {
-    char own[PATH_MAX + sizeof "/archive"];
+static void advise_relocation(esdb *db, const char *store, const char *to) {
     struct es_locations list;
-    snprintf(own, sizeof own, "%s/archive", store);
     (void)es_locations_load(db, NULL, &list, NULL);
     for (ES_EACH(es_location, l, list.all))
-        if (l->kind == ES_LOCATION_POLICY || l->kind == ES_LOCATION_FORMER)
+        if ((l->kind == ES_LOCATION_POLICY || l->kind == ES_LOCATION_FORMER) && strcmp(l->where, to) != 0)
             cmd_message("if %s is lost, run: esdb-archive relocate -S %s %s %s", l->where, ES_SHELL_WORD(store),
-                        ES_SHELL_WORD(l->where), ES_SHELL_WORD(own));
+                        ES_SHELL_WORD(l->where), ES_SHELL_WORD(to));
     es_locations_release(&list);
 }
 
-static void advise_policies(esdb *db, const char *store) {
+/* `outside` is the directory in which archives were left, or NULL. */
+static void advise_policies(esdb *db, const char *store, const char *outside) {
     char pattern[FMT_NAME_ROOM];
     struct es_archive_policies policies;
     (void)es_archive_policies_load(db, &policies, NULL);
@@ -47,19 +48,55 @@ static void advise_policies(esdb *db, const char *store) {
         if (!p->directory)
             continue;
         snprintf(pattern, sizeof pattern, "%.*s", (int)p->pattern.len, p->pattern.at);
+        if (outside)
+            cmd_message("if the store replaces the original and is to archive in that directory, run: "
+                        "esdb-stream set -S %s --archive=%s %s",
+                        ES_SHELL_WORD(store), ES_SHELL_WORD(outside), ES_SHELL_OPERAND(pattern));
         cmd_message("in a rehearsal, run: esdb-stream set -S %s --archive %s", ES_SHELL_WORD(store),
                     ES_SHELL_OPERAND(pattern));
     }
     es_archive_policies_release(&policies);
 }
 
+static bool is_recorded(esdb *db, const char *place) {
+    struct es_locations list;
+    bool is_found = false;
+    (void)es_locations_load(db, NULL, &list, NULL);
+    for (ES_EACH(es_location, l, list.all))
+        is_found |= l->is_recorded && strcmp(l->where, place) == 0;
+    es_locations_release(&list);
+    return is_found;
+}
+
 /* The path is absolute, so that the advice works in any directory, and never means a store of config.yaml. */
-void cmd_backup_tell_last_step(const char *store) {
-    char path[PATH_MAX];
+void cmd_backup_tell_last_step(const char *store, const char *archive) {
+    char path[PATH_MAX], outside[PATH_MAX], own[PATH_MAX + sizeof "/archive"];
     esdb *db;
     if (!realpath(store, path) || esdb_open(path, ESDB_READ, &db, NULL) != 0)
         return;
-    advise_relocation(db, path);
-    advise_policies(db, path);
+    snprintf(own, sizeof own, "%s/archive", path);
+    const bool uses_outside = archive && realpath(archive, outside) && is_recorded(db, outside);
+    if (uses_outside)
+        cmd_message("the store reads archives in %s, so keep that directory", outside);
+    advise_relocation(db, path, uses_outside ? outside : own);
+    advise_policies(db, path, uses_outside ? outside : NULL);
+    if (uses_outside && !es_archive_is_by_policy(db, outside))
+        cmd_message("while no policy names that directory, an erasure reaches it only with esdb-scavenge --archive=%s",
+                    ES_SHELL_WORD(outside));
     esdb_close(db);
+}
+
+void cmd_backup_tell_archive_option(const char *backup, const char *archive) {
+    char folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%s/archive", backup);
+    if (access(folder, F_OK) != 0)
+        return;
+    if (archive)
+        cmd_message("--archive leaves out only the archives of which %s has an identical copy, and that need no cut or "
+                    "erasure; the backup's are in %s",
+                    archive, folder);
+    else
+        cmd_message("the backup's archives go into the new store too; to keep them on another disk, restore with "
+                    "--archive=DIR, where DIR is the directory that still has them, or a copy of %s",
+                    folder);
 }

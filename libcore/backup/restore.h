@@ -12,6 +12,7 @@ struct es_restoring {
     bool skips_erasures; /* and revocations, that the backup has recorded after that end */
     bool is_fetched;     /* from a continuous backup: its sealed segments are checked and durable */
     const char *newer;   /* a later state of that, whose erasures and revocations apply; NULL: none */
+    const char *archive; /* a directory whose archives the store need not get (restore_omitted.h); NULL: none */
 };
 
 int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,

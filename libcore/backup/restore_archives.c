@@ -33,6 +33,7 @@ struct source {
     esdb_archive *folder; /* of the new store */
     const char *key;
     int fd;
+    bool is_stale; /* it needs an erasure, so it cannot be omitted */
     struct es_archive_manifest m;
     uint64_t before;         /* the version after its last event that precedes the stop; 0: none does */
     struct esdb_event later; /* the numbers of its first event that does not; version UINT64_MAX: all do */
@@ -44,6 +45,9 @@ static int copy_whole(const struct source *s, struct esdb_error *err) {
     int rc = es_fstat(s->fd, &st);
     if (rc < 0)
         return es_fail(err, rc, "%s", s->key);
+    rc = s->is_stale ? 0 : es_omitted_add_if_identical(&s->x->omitted, s->key, s->fd, (uint64_t)st.st_size, err);
+    if (rc != 0)
+        return MIN(rc, 0);
     s->x->taken++;
     return es_archive_put(s->folder, s->key, s->fd, (uint64_t)st.st_size, err);
 }
@@ -280,6 +284,28 @@ int es_restore_archive_places(struct es_restored_archives *x, struct esdb_error 
 
 /* ---- afterwards ---- */
 
+/* Whether an omitted archive needs an erasure is known only after all of them were recorded. */
+static int copy_stale(struct es_restored_archives *x, struct esdb_error *err) {
+    struct es_archive_entry e;
+    esdb_archive *from = NULL, *to = NULL;
+    int rc = es_omitted_find_stale(&x->omitted, err);
+    if (rc < 0 || x->omitted.stale.len == 0)
+        return rc;
+    rc = esdb_archive_open(x->to, NULL, ESDB_APPEND, &to, err);
+    if (rc == 0)
+        rc = esdb_archive_open(x->from, NULL, ESDB_READ, &from, err);
+    for (struct esdb_text keys = es_buffer_text(&x->omitted.stale); rc == 0 && es_key_list_next(&keys, &e);) {
+        struct source s = {.x = x, .folder = to, .key = e.key, .fd = -1, .is_stale = true};
+        rc = es_archive_get(from, e.key, &s.fd, err);
+        if (rc == 0)
+            rc = copy_whole(&s, err);
+        es_close(&s.fd);
+    }
+    esdb_archive_close(from);
+    esdb_archive_close(to);
+    return rc;
+}
+
 /* A backup keeps its copy of a lost archive, which may be older than an erasure. */
 static int apply_erasures(esdb *db, struct esdb_error *err) {
     struct esdb_error why = {0};
@@ -296,7 +322,25 @@ static int apply_erasures(esdb *db, struct esdb_error *err) {
     return 0;
 }
 
-static const struct es_audit_request own_keys = {.depth = ES_AUDIT_KEYS};
+/* Audits the keys in the new store's own folder. The omitted archives count as if they were there. */
+static int audit_restored(const struct es_restored_archives *x, struct es_archive_audit *out, struct esdb_error *err) {
+    struct es_buffer list = {0};
+    struct es_audit_request request = {.depth = ES_AUDIT_KEYS};
+    if (x->omitted.keys.len == 0)
+        return es_archive_audit(x->to, &request, out, err);
+    *out = (struct es_archive_audit){0};
+    int rc = es_key_list_of_store(x->to, &list, err);
+    if (rc == 0 && es_buffer_add_text(&list, es_buffer_text(&x->omitted.keys)) < 0)
+        rc = es_fail(err, -ENOMEM, "archives");
+    if (rc == 0)
+        rc = esdb_end_position(x->to, &request.copied_end, err);
+    const struct esdb_text keys = es_buffer_text(&list);
+    request.copied = &keys;
+    if (rc == 0)
+        rc = es_archive_audit(x->to, &request, out, err);
+    es_buffer_release(&list);
+    return rc;
+}
 
 /* Gives up what `absent` has of the versions from .. to. */
 static int give_up(struct es_restored_archives *x, const struct es_archive_entry *absent, uint64_t from, uint64_t to,
@@ -354,7 +398,7 @@ static int give_up_like_source(struct es_restored_archives *x, const struct es_a
 static int give_up_dropped(struct es_restored_archives *x, struct esdb_error *err) {
     struct es_archive_rules source = {0};
     struct es_archive_audit audit;
-    int rc = es_archive_audit(x->to, &own_keys, &audit, err);
+    int rc = audit_restored(x, &audit, err);
     if (rc == 0 && audit.finding_count > 0)
         rc = es_archive_rules_load(x->from, &source, err);
     for (size_t i = 0; rc == 0 && i < audit.finding_count; i++)
@@ -369,7 +413,7 @@ static int report_missing(struct es_restored_archives *x) {
     struct es_archive_audit audit;
     struct esdb_error why = {0};
     int rc = 0;
-    if (es_archive_audit(x->to, &own_keys, &audit, &why) < 0) {
+    if (audit_restored(x, &audit, &why) < 0) {
         es_warn(ES_WARN_MISSING_ARCHIVES, "not checked: whether archives are missing: %s", why.text);
     } else if (audit.counts[ES_AUDIT_MISSING] > 0 && es_backup_kind_of(x->from) == ES_BACKUP_WITHOUT_ARCHIVES) {
         es_warn(ES_WARN_MISSING_ARCHIVES,
@@ -385,9 +429,22 @@ static int report_missing(struct es_restored_archives *x) {
     return rc;
 }
 
+static int record_directory(struct es_restored_archives *x, struct esdb_error *err) {
+    const int rc = es_omitted_record(&x->omitted, err);
+    if (rc == 0)
+        es_notice("--archive: no archive was left out, because %s has none that the store can use unchanged",
+                  x->omitted.directory->where);
+    return MIN(rc, 0);
+}
+
 int es_restore_settle_archives(struct es_restored_archives *x, struct esdb_error *err) {
-    int rc = x->taken > 0 ? apply_erasures(x->to, err) : 0;
+    int rc = copy_stale(x, err);
+    if (rc == 0 && x->taken > 0)
+        rc = apply_erasures(x->to, err);
     if (rc == 0 && x->stop != UINT64_MAX)
         rc = give_up_dropped(x, err);
-    return rc == 0 ? report_missing(x) : rc;
+    if (rc == 0)
+        rc = report_missing(x);
+    /* This comes last, because an audit cannot tell what is missing once a place that it has not checked is on record. */
+    return rc == 0 && x->omitted.directory ? record_directory(x, err) : rc;
 }

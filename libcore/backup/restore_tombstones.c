@@ -115,7 +115,9 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
                                             .manifest = x->manifest,
                                             .losses = x->how->salvage,
                                             .lengths = &r.truncations.lengths};
-    int rc = es_restore_archives(&archives, err);
+    int rc = x->how->archive ? es_omitted_open(&archives.omitted, x->to, x->how->archive, err) : 0;
+    if (rc == 0)
+        rc = es_restore_archives(&archives, err);
     if (rc == 0 && x->cuts)
         rc = take_truncations(&r, &archives);
     if (rc == 0)
@@ -132,6 +134,7 @@ int es_restore_tombstones(struct es_restored_tombstones *x, struct esdb_error *e
         rc = compact_log(x->to, err);
     x->lacks_archives = archives.lost > 0;
     es_buffer_release(&archives.abandoned);
+    es_omitted_release(&archives.omitted);
     es_buffer_release(&r.truncations.lengths);
     es_buffer_release(&r.truncations.estimates);
     return rc;

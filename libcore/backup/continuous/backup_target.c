@@ -11,6 +11,7 @@
 #include "libcore/backup/backup_record.h"
 #include "libcore/backup/continuous/continuous_backup.h"
 #include "libcore/backup/continuous/fetch.h"
+#include "libcore/backup/restore_omitted.h"
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
 #include "libcore/files/new_directory.h"
@@ -537,9 +538,12 @@ static int restore_staged(struct reading *r, const char *directory, struct es_re
 int es_restore_from(const struct es_target *t, const char *directory, const struct es_restoring *how,
                     struct esdb_backup_result *out, struct esdb_error *err) {
     struct reading r;
+    int rc = how->archive ? es_omitted_check_directory(how->archive, t->where, directory, err) : 0;
+    if (rc < 0)
+        return rc;
     if (!es_is_continuous(t->where))
         return es_restore(t->where, directory, how, out, err);
-    int rc = begin(&r, t, t->history, err);
+    rc = begin(&r, t, t->history, err);
     if (rc == 0)
         rc = check_destination(&r, directory, err);
     if (rc == 0)
