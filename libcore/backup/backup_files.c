@@ -237,14 +237,32 @@ uint64_t es_file_identity(const char *path, const struct stat *st) {
     return fmt_fold(identity, fmt_checksum(path, strlen(path)));
 }
 
-int es_file_digest(int fd, uint64_t size, uint64_t *out) {
-    void *map;
-    es_drop_cache(fd);
-    int rc = es_mmap(fd, (size_t)size, false, &map);
-    if (rc == 0) {
-        *out = fmt_checksum(map, (size_t)size);
-        es_munmap(map, (size_t)size);
+int es_file_each_piece(int fd, uint64_t size, int (*fn)(void *context, const void *bytes, size_t len), void *context) {
+    unsigned char piece[64 << 10];
+    int rc = 0;
+    for (uint64_t at = 0; rc == 0 && at < size; at += sizeof piece) {
+        const size_t len = size - at < sizeof piece ? (size_t)(size - at) : sizeof piece;
+        const ssize_t got = es_pread(fd, piece, len, at);
+        if (got != (ssize_t)len)
+            return got < 0 ? (int)got : -EIO;
+        rc = fn(context, piece, len);
     }
+    return rc;
+}
+
+static int add_to_digest(void *state, const void *bytes, size_t len) {
+    XXH3_64bits_update(state, bytes, len);
+    return 0;
+}
+
+int es_file_digest(int fd, uint64_t size, uint64_t *out) {
+    XXH3_state_t state;
+    XXH3_INITSTATE(&state);
+    XXH3_64bits_reset(&state);
+    es_drop_cache(fd);
+    const int rc = es_file_each_piece(fd, size, add_to_digest, &state);
+    if (rc == 0)
+        *out = XXH3_64bits_digest(&state);
     return rc;
 }
 

@@ -79,6 +79,10 @@ int es_write_file(const esdb *db, int dir, const char *name, const void *bytes, 
 /* Returns a number that changes when a file is modified or replaced. *st must have the times. */
 uint64_t es_file_identity(const char *path, const struct stat *st);
 
+/* Passes a file's first `size` bytes to fn, and returns its first result other than 0. It does not map the file, since some FUSE
+ * file systems allow no mapping. -EIO: the file is shorter. */
+int es_file_each_piece(int fd, uint64_t size, int (*fn)(void *context, const void *bytes, size_t len), void *context);
+
 /* Computes the digest of a file's first `size` bytes, as read from the disk. */
 int es_file_digest(int fd, uint64_t size, uint64_t *out);
 

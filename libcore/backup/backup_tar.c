@@ -26,13 +26,24 @@ struct stream {
     struct esdb_error *err;
 };
 
-static int put_file(struct stream *s, const char *file, unsigned mode, const void *bytes, uint64_t size) {
+static int put_header(struct stream *s, const char *file, unsigned mode, uint64_t size) {
     char path[ES_TAR_PATH_MAX + 1];
     snprintf(path, sizeof path, "%s/%s", s->name, file);
-    int rc = es_tar_file(&s->tar, path, mode, s->mtime, size);
-    for (uint64_t at = 0; rc == 0 && at < size; at += PIECE)
-        rc = es_tar_bytes(&s->tar, (const char *)bytes + at, size - at < PIECE ? (size_t)(size - at) : PIECE);
+    const int rc = es_tar_file(&s->tar, path, mode, s->mtime, size);
     return rc < 0 ? es_fail(s->err, rc, "writing the archive") : 0;
+}
+
+static int put_piece(void *context, const void *bytes, size_t len) {
+    struct stream *s = context;
+    const int rc = es_tar_bytes(&s->tar, bytes, len);
+    return rc < 0 ? es_fail(s->err, rc, "writing the archive") : 0;
+}
+
+static int put_file(struct stream *s, const char *file, unsigned mode, const void *bytes, uint64_t size) {
+    int rc = put_header(s, file, mode, size);
+    for (uint64_t at = 0; rc == 0 && at < size; at += PIECE)
+        rc = put_piece(s, (const char *)bytes + at, size - at < PIECE ? (size_t)(size - at) : PIECE);
+    return rc;
 }
 
 static int put_directory(struct stream *s, const char *folder) {
@@ -92,15 +103,10 @@ static int put_segments(struct stream *s) {
 
 static int put_archive(void *context, const char *key, int fd, const struct es_backup_archive *a) {
     char file[sizeof ES_ARCHIVE_FOLDER + FMT_ARCHIVE_KEY_ROOM];
-    void *map;
     static_assert(NAME_MAX_TAR + sizeof file <= ES_TAR_PATH_MAX, "every key fits");
     snprintf(file, sizeof file, ES_ARCHIVE_FOLDER "/%s", key);
-    int rc = a->size < ES_TAR_SIZE_MAX ? es_mmap(fd, (size_t)a->size, false, &map) : -EFBIG;
-    if (rc < 0)
-        return rc;
-    rc = put_file(context, file, 0600, map, a->size);
-    es_munmap(map, (size_t)a->size);
-    return rc;
+    const int rc = a->size < ES_TAR_SIZE_MAX ? put_header(context, file, 0600, a->size) : -EFBIG;
+    return rc == 0 ? es_file_each_piece(fd, a->size, put_piece, context) : rc;
 }
 
 static int put_manifest(struct stream *s) {

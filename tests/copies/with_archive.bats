@@ -584,3 +584,16 @@ assert_kept() {
     eval "$(sed -n -E 's/.*run (esdb-archive relocate .*) NEW\. .* NEW is (.*)\.$/\1 \2/p' <<<"$output")"
     esdb-doctor -S new
 }
+
+@test "a backup does not map archives, which some file systems cannot" {
+    head -c 200000 /dev/urandom | base64 -w 20000 | esdb-append -q --batch 1 --lines -t A b
+    esdb-scavenge -q --no-require-snapshot --keep 0 --archive="$PWD/cold" b
+    for target in other --tar=bk.tar; do
+        ASAN_OPTIONS=detect_leaks=0 strace -f -y -o calls -e trace=mmap,pread64 esdb-backup -q --with-archive "$target"
+        grep -q 'pread64.*/cold/b/' calls
+        run -1 grep 'mmap.*/cold/.*archive' calls
+    done
+    tar -xf bk.tar --one-top-level=unpacked
+    cmp cold/b/*.archive unpacked/store/archive/b/*.archive
+    esdb-backup -q --verify unpacked/store
+}
