@@ -6,6 +6,7 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/backup/backup_archives.h"
+#include "libcore/backup/backup_gaps.h"
 #include "libcore/os/calls.h"
 
 static int find(const struct esdb_verify_options *o, struct esdb_verify_result *r, const char *file, const char *text) {
@@ -80,6 +81,16 @@ static int verify_settings(int dir, const struct es_backup_manifest *m, const ch
     return same ? 0 : find(o, r, "store.yaml", "store id or incarnation does not match the manifest");
 }
 
+static int check_gaps(const char *path, struct esdb_error *err) {
+    esdb *backup;
+    int rc = esdb_open(path, ESDB_EXAMINE, &backup, err);
+    if (rc < 0)
+        return rc;
+    rc = es_backup_check_gaps(backup, NULL, err);
+    esdb_close(backup);
+    return rc;
+}
+
 int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, struct esdb_verify_result *out,
                        struct esdb_error *err) {
     struct es_backup_manifest m = {0};
@@ -100,12 +111,14 @@ int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, st
     }
     if (rc == 0)
         rc = verify_archives(dir, path, &(struct archives){.m = &m, .o = o, .r = &r}, err);
+    const bool expects_all = m.with_archive;
     es_close(&dir);
     es_manifest_release(&m);
     if (rc != 0)
         return rc;
     *out = r;
-    return r.damaged ? es_fail(err, ESDB_ECORRUPT, "%s: %llu files differ from the manifest", path,
-                               (unsigned long long)r.damaged)
-                     : 0;
+    if (r.damaged)
+        return es_fail(err, ESDB_ECORRUPT, "%s: %llu files differ from the manifest", path,
+                       (unsigned long long)r.damaged);
+    return expects_all ? check_gaps(path, err) : 0;
 }

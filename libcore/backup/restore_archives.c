@@ -6,6 +6,7 @@
 
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_fork.h"
+#include "libcore/backup/backup_gaps.h"
 #include "libcore/backup/backup_kind.h"
 #include "libcore/base/each.h"
 #include "libcore/index/tombstones.h"
@@ -437,12 +438,20 @@ static int record_directory(struct es_restored_archives *x, struct esdb_error *e
     return MIN(rc, 0);
 }
 
+static int report_gaps_of_backup(struct es_restored_archives *x, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = es_backup_check_gaps(x->from, x->to, &why);
+    return rc == ESDB_EINCOMPLETE ? report_loss(x, why.text) : es_pass_on(err, rc, &why);
+}
+
 int es_restore_settle_archives(struct es_restored_archives *x, struct esdb_error *err) {
     int rc = copy_stale(x, err);
     if (rc == 0 && x->taken > 0)
         rc = apply_erasures(x->to, err);
     if (rc == 0 && x->stop != UINT64_MAX)
         rc = give_up_dropped(x, err);
+    if (rc == 0 && x->manifest->with_archive)
+        rc = report_gaps_of_backup(x, err);
     if (rc == 0)
         rc = report_missing(x);
     /* This comes last, because an audit cannot tell what is missing once a place that it has not checked is on record. */

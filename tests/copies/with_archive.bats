@@ -338,6 +338,8 @@ fork_inside_archive() {
     keep 3
     rm colder/a/*
     run -9 esdb-backup -q --with-archive bk
+    run -9 esdb-backup -q --verify bk
+    run -9 esdb-backup -q restore bk new
 }
 
 @test "a repair takes only what no directory has" {
@@ -596,4 +598,48 @@ assert_kept() {
     tar -xf bk.tar --one-top-level=unpacked
     cmp cold/b/*.archive unpacked/store/archive/b/*.archive
     esdb-backup -q --verify unpacked/store
+}
+
+@test "a backup that lacks archives says so when it is verified or restored" {
+    keep 2
+    mv cold away
+    back_up_both 9
+    esdb-backup -q plain
+    tar -xf bk.tar --one-top-level=unpacked
+    for backup in bk unpacked/bk; do
+        run -9 esdb-backup --verify "$backup"
+        assert_line --regexp '^incomplete: '
+        assert_output --partial "$backup: the backup lacks the archive a/0-5.archive, and 1 more"
+        run -9 esdb-backup -q restore "$backup" new
+        assert_output --partial 'lacks the archive a/0-5.archive'
+        assert_equal "$(esdb-read -S ./new a --count)" 2
+        rm -rf new
+    done
+    run -9 esdb-backup --verify --json bk
+    assert_output --partial '"ok":false'
+    run -9 esdb-backup -q restore --salvage bk salvaged
+    esdb-backup -q --verify plain
+    esdb-backup -q restore plain new
+}
+
+@test "a restore to a time misses only the archives that the new store needs" {
+    add e10 e11
+    position=$(esdb-read a --id e10 --jq .position)
+    keep 0
+    rm cold/a/6-11.archive
+    run -9 esdb-backup -q --with-archive bk
+    esdb-backup -q --strict restore --to "pos:$position" bk new
+    assert_events new e{0..10}
+    rm cold/a/0-5.archive
+    run -9 esdb-backup -q --with-archive other
+    run -9 esdb-backup -q restore --to "pos:$position" other lacking
+    assert_output --regexp 'lacks the archive a/0-5.archive'$'\n'
+}
+
+@test "a backup does not lack an archive that was given up" {
+    rm cold/a/0-5.archive
+    esdb-archive delete -q --lost a/0-5.archive
+    backs_up_silently
+    esdb-backup -q --strict --verify bk
+    esdb-backup -q --strict restore bk new
 }
