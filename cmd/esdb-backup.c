@@ -120,15 +120,17 @@ static int finish(struct request *q, int rc, const struct esdb_backup_result *r,
     if (rc != 0)
         return q->salvage || q->is_continuous ? cmd_report(rc, err) : cmd_backup_report(rc, err);
     if (!q->quiet)
-        cmd_backup_summary(r, q->action == RESTORE, q->json);
+        cmd_restore_summary(r, q->json);
     return 0;
 }
 
 static int back_up(struct request *q, const char *target) {
     const bool with_archive = cmd_has("with-archive") || es_backup_has_outside_archives(target);
+    struct es_backup_outcome outcome = {0};
     struct es_backup_request request = {
         .o = {.copy = cmd_has("copy"), .progress = show_progress, .context = &q->progress},
-        .with_archive = with_archive};
+        .with_archive = with_archive,
+        .outcome = &outcome};
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
     esdb *db;
@@ -143,11 +145,12 @@ static int back_up(struct request *q, const char *target) {
     cmd_progress_begin(&q->progress, "backed up");
     int rc = es_backup(db, target, &request, &r, &err);
     const bool is_made = rc == 0 || rc == ESDB_EINCOMPLETE;
-    if (is_made)
+    cmd_progress_end(&q->progress);
+    if (is_made && !outcome.lacks_requested)
         es_note_backup(db, began_us, r.end_position);
-    status = finish(q, is_made ? 0 : rc, &r, &err);
-    if (status == 0)
-        status = cmd_report(rc, &err);
+    if (is_made && !q->quiet)
+        cmd_backup_summary(target, &r, &outcome, q->json);
+    status = cmd_backup_report(rc, &err);
     if (es_is_full(rc))
         cmd_message("an earlier backup stays until the new one is complete: free some space on its disk, or back up to "
                     "a directory on a larger one");

@@ -45,8 +45,10 @@ void cmd_backup_tell_archive_option(const char *backup, const char *archive);
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);
 
-/* Prints the summary of a backup that was made or restored. */
-void cmd_backup_summary(const struct esdb_backup_result *r, bool is_restore, bool json);
+/* These print the summary of a backup that was made at `target`, and of one that was restored. */
+void cmd_backup_summary(const char *target, const struct esdb_backup_result *r, const struct es_backup_outcome *outcome,
+                        bool json);
+void cmd_restore_summary(const struct esdb_backup_result *r, bool json);
 
 /* After a restore without --erasures: warns if the store of $ESDB_STORE has erased data that `target` shows. If there is
  * no such store to ask and `has_summary` is set, adds to the summary that this may be so. */

@@ -28,7 +28,8 @@ struct archive {
     struct cmd_progress progress;
     const char *file;           /* NULL: standard output */
     const char *reason_to_keep; /* what the earlier file is; NULL: it may be replaced */
-    struct esdb_error lack;     /* ESDB_EINCOMPLETE: it was written, but without some archived events */
+    struct es_backup_outcome outcome;
+    struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
 
 static int put(void *context, const void *bytes, size_t len) {
@@ -97,6 +98,7 @@ static int write_archive(esdb *db, struct archive *a, const char *name, struct e
     const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
                                               .with_archive = with_archive,
                                               .on_gaps = judge_earlier,
+                                              .outcome = &a->outcome,
                                               .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
     cmd_progress_begin(&a->progress, "backed up");
@@ -227,10 +229,10 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);
-    if (status == 0)
+    if (status == 0 && !a.outcome.lacks_requested)
         es_note_backup(db, began_us, r.end_position);
     if (status == 0 && !to_stdout && !quiet)
-        cmd_backup_summary(&r, false, json);
+        cmd_backup_summary(file, &r, &a.outcome, json);
     if (status == 0)
         status = cmd_report(a.lack.code, &a.lack);
     cmd_leave_store(db);

@@ -13,6 +13,7 @@ int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup
     *s = (struct es_backup_source){.db = db,
                                    .o = &request->o,
                                    .configured_archive = request->configured_archive,
+                                   .outcome = request->outcome,
                                    .manifest.with_archive = request->with_archive,
                                    .start.clock_us = es_clock_us()};
     s->began_with_erased_data = request->with_archive && es_log_may_have_erased_data(db);
@@ -78,6 +79,9 @@ static void warn_of_erased_data(const struct es_backup_source *s) {
 }
 
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
+    if (rc >= 0 && s->outcome)
+        *s->outcome = (struct es_backup_outcome){.archives = es_manifest_archive_count(&s->manifest),
+                                                 .lacks_requested = s->manifest.with_archive && s->gaps.len > 0};
     s->db->borrowers--;
     if (rc >= 0 && s->manifest.with_archive)
         warn_of_erased_data(s);

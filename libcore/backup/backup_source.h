@@ -18,7 +18,8 @@ struct es_backup_source {
     esdb *db;
     const struct esdb_backup_options *o;
     const char *configured_archive;
-    struct es_horizon visible; /* the backup ends there, even if events are appended meanwhile */
+    struct es_backup_outcome *outcome; /* may be NULL */
+    struct es_horizon visible;         /* the backup ends there, even if events are appended meanwhile */
     struct es_backup_start start;
     uint64_t *names; /* segments up to the visible end; owned */
     size_t count;

@@ -1,14 +1,20 @@
 #include "libcore/backup/kept_backup.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/backup/intact_frames.h"
+#include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/origin.h"
+
+#define KEPT ".kept-"
 
 /* A search of the earlier backup for the versions that the new one lacks. */
 struct search {
@@ -108,16 +114,56 @@ bool es_earlier_backup_is_needed(const struct es_backup_source *from, struct es_
 }
 
 int es_keep_earlier_backup(int dir, const char *name, const char *reason) {
-    char kept[PATH_MAX + sizeof ".kept-4294967295"];
+    char kept[PATH_MAX + sizeof KEPT "4294967295"];
     struct stat st;
     int rc = 0;
     for (unsigned number = 1; rc == 0; number++) {
-        snprintf(kept, sizeof kept, "%s.kept-%u", name, number);
+        snprintf(kept, sizeof kept, "%s" KEPT "%u", name, number);
         rc = es_fstatat(dir, kept, &st);
     }
     if (rc == -ENOENT)
         rc = es_renameat(dir, name, kept);
     if (rc == 0)
         es_warn(ES_WARN_REPLACED_BACKUP, "%s: was %s; it is kept as %s", name, reason, kept);
+    return rc;
+}
+
+struct listing {
+    const char *prefix;       /* NAME.kept- */
+    struct es_buffer numbers; /* uint64_t */
+};
+
+static int note_number(void *context, const char *name) {
+    struct listing *l = context;
+    if (!fmt_begins(name, l->prefix))
+        return 0;
+    const char *digits = name + strlen(l->prefix);
+    const size_t len = strlen(digits);
+    if (len == 0 || len > 10 || digits[0] == '0' || strspn(digits, "0123456789") != len)
+        return 0;
+    const uint64_t number = strtoull(digits, NULL, 10);
+    return es_buffer_add(&l->numbers, &number, sizeof number);
+}
+
+int es_kept_backups_each(const char *target, int (*fn)(void *context, const char *path), void *context) {
+    char prefix[PATH_MAX], parent[PATH_MAX], path[PATH_MAX + 32];
+    size_t len = strlen(target);
+    while (len > 0 && target[len - 1] == '/')
+        len--;
+    if ((size_t)snprintf(prefix, sizeof prefix, "%.*s" KEPT, (int)len, target) >= sizeof prefix)
+        return -ENAMETOOLONG;
+    const char *slash = strrchr(prefix, '/');
+    struct listing l = {.prefix = slash ? slash + 1 : prefix};
+    snprintf(parent, sizeof parent, "%.*s.", (int)(l.prefix - prefix), prefix);
+    int rc = es_list_all(AT_FDCWD, parent, note_number, &l);
+    uint64_t *numbers = (void *)l.numbers.at;
+    const size_t count = l.numbers.len / sizeof *numbers;
+    if (count > 0)
+        qsort(numbers, count, sizeof *numbers, es_by_number);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        snprintf(path, sizeof path, "%s%" PRIu64, prefix, numbers[i]);
+        rc = fn(context, path);
+    }
+    es_buffer_release(&l.numbers);
     return rc;
 }

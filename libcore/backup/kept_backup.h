@@ -18,4 +18,7 @@ bool es_earlier_backup_is_needed(const struct es_backup_source *s, struct es_bac
 /* Gives a backup in `dir` the first free name NAME.kept-N, and warns of that. Does not sync. Returns 0 or -errno. */
 int es_keep_earlier_backup(int dir, const char *name, const char *reason);
 
+/* Calls fn with the path of each TARGET.kept-N, by ascending N. Returns its first result other than 0, or -errno. */
+int es_kept_backups_each(const char *target, int (*fn)(void *context, const char *path), void *context);
+
 #endif

@@ -67,7 +67,8 @@ ESDB_API int esdb_salvage(const char *damaged, const char *target, const char *e
 
 /* Verifies the sizes and digests of a backup's files against its manifest; esdb_verify() checks their contents. Sets
  * only segments, bytes and damaged in *out. Findings and results as for esdb_verify(). ESDB_EUSAGE: there is no
- * manifest. */
+ * manifest. ESDB_EINCOMPLETE: the files are intact, but the backup was made with esdb-backup --with-archive, and
+ * lacks an archive from outside the store. */
 ESDB_API int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, struct esdb_verify_result *out,
                                 struct esdb_error *err);
 

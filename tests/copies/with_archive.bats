@@ -643,3 +643,26 @@ assert_kept() {
     esdb-backup -q --strict --verify bk
     esdb-backup -q --strict restore bk new
 }
+
+@test "a backup that lacks archives does not count for --check" {
+    mv cold away
+    back_up_both 9
+    run -9 esdb-backup --check 1h
+    mv away cold
+    back_up_tar 0
+    esdb-backup --check 1h
+}
+
+@test "the summary counts the archives, and names the backups that were set aside" {
+    keep 2
+    mkdir -p disk/bk.kept-{10,2,old} disk/other.kept-1
+    run -0 esdb-backup --with-archive disk/bk/
+    assert_line --index 0 --regexp '^backed up: .*\), and 2 archives$'
+    assert_line --index 1 --partial 'set aside: disk/bk.kept-2, '
+    assert_line --index 2 --partial 'set aside: disk/bk.kept-10, '
+    assert_equal "${#lines[@]}" 3
+    back_up_tar 0
+    rm cold/a/0-5.archive
+    esdb-backup --with-archive --tar bk.tar --json >summary || true
+    assert_equal "$(jq -c '[.archives, .set_aside]' summary)" '[1,["bk.tar.kept-1"]]'
+}
