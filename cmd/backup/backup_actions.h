@@ -22,8 +22,12 @@ int cmd_backup_check_age(uint64_t age_us);
 int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *codec, bool json, bool quiet);
 
 /* Refuses a file that is a tar archive of this store and may have events that the store has lost. Returns an exit status.
- * *reason_to_keep becomes NULL if the file may be overwritten, and otherwise a static text that says what it is. */
-int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep);
+ * *out says what else is known of it. */
+struct cmd_earlier_tar {
+    const char *reason_to_keep; /* a static text that says what the file is; NULL: it may be replaced */
+    bool with_archive;          /* it is a backup of this store that was made with --with-archive */
+};
+int cmd_backup_check_earlier_tar(esdb *db, const char *file, struct cmd_earlier_tar *out);
 
 /* After a backup with gaps: returns whether that file must be set aside, by the rule of kept_backup.h. */
 bool cmd_backup_needs_earlier_tar(const struct es_backup_source *s, const char *file);

@@ -26,8 +26,8 @@ struct archive {
     const struct esdb_codec *codec; /* NULL: not compressed */
     struct cmd_compressor compressor;
     struct cmd_progress progress;
-    const char *file;           /* NULL: standard output */
-    const char *reason_to_keep; /* what the earlier file is; NULL: it may be replaced */
+    const char *file; /* NULL: standard output */
+    struct cmd_earlier_tar earlier;
     struct es_backup_outcome outcome;
     struct esdb_error lack; /* ESDB_EINCOMPLETE: it was written, but without some archived events */
 };
@@ -77,8 +77,8 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
 
 static void judge_earlier(void *context, const struct es_backup_source *s) {
     struct archive *a = context;
-    if (a->file && !a->reason_to_keep && cmd_backup_needs_earlier_tar(s, a->file))
-        a->reason_to_keep = ES_MAY_HAVE_LACKING_EVENTS;
+    if (a->file && !a->earlier.reason_to_keep && cmd_backup_needs_earlier_tar(s, a->file))
+        a->earlier.reason_to_keep = ES_MAY_HAVE_LACKING_EVENTS;
 }
 
 /* Returns the store's own name: the last component of its real path. */
@@ -94,13 +94,15 @@ static const char *directory_of(const char *file, char path[PATH_MAX]) {
 }
 
 static int write_archive(esdb *db, struct archive *a, const char *name, struct esdb_backup_result *r) {
-    const bool with_archive = cmd_has("with-archive");
+    const bool with_archive = cmd_has("with-archive") || a->earlier.with_archive;
     const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
                                               .with_archive = with_archive,
                                               .on_gaps = judge_earlier,
                                               .outcome = &a->outcome,
                                               .configured_archive = with_archive ? cmd_configured_archive() : NULL};
     struct esdb_error err = {0};
+    if (!with_archive)
+        cmd_backup_tell_places(db);
     cmd_progress_begin(&a->progress, "backed up");
     int rc = a->codec ? write_compressed(db, a, name, &request, r, &err) : write_tar(db, a, name, &request, r, &err);
     cmd_progress_end(&a->progress);
@@ -186,7 +188,7 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
         return status;
     remove_on_signal(temporary);
     a->file = file;
-    status = cmd_backup_check_earlier_tar(db, file, &a->reason_to_keep);
+    status = cmd_backup_check_earlier_tar(db, file, &a->earlier);
     if (status == 0)
         status = write_archive(db, a, name, r);
     int rc = -ECANCELED;
@@ -194,7 +196,7 @@ static int write_file(esdb *db, struct archive *a, const char *file, const char 
         rc = fsync(a->fd) == 0 ? 0 : -errno;
     unfinished = NULL; /* after the sync, which is long enough to be interrupted */
     if (rc == 0)
-        rc = keep_earlier(file, a->reason_to_keep);
+        rc = keep_earlier(file, a->earlier.reason_to_keep);
     rc = es_replace(AT_FDCWD, a->fd, temporary, file, ES_SYNC_NAME, rc);
     if (rc < 0 && status == 0) {
         cmd_message("%s: %s", file, strerror(-rc));
@@ -224,8 +226,6 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     if (status != 0)
         return status;
     uint64_t began_us = cmd_backup_begin(db);
-    if (!cmd_has("with-archive"))
-        cmd_backup_tell_places(db);
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);

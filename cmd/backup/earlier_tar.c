@@ -1,7 +1,8 @@
 /* earlier_tar.c: compares the store with the file that esdb-backup --tar is about to replace.
  *
  * The manifest is at the end of the archive, which is expensive to reach if that is compressed. But the first file, store.yaml,
- * notes the last frame too, and normally the store confirms it. Only otherwise is the archive compared as a directory would be. */
+ * notes the last frame and --with-archive too, and normally the store confirms that frame. Only otherwise is the archive compared
+ * as a directory would be. */
 #include <stdlib.h>
 
 #include "cmd/backup/backup_actions.h"
@@ -11,12 +12,25 @@
 #include "libcore/backup/kept_backup.h"
 #include "libcore/os/calls.h"
 
-/* Returns whether the archive notes its last frame. Those of esdb 0.4 do not. */
-static bool read_noted_end(struct cmd_tar_reader *r, struct es_listed_end *out) {
-    char line[ES_END_NOTE_SIZE] = "";
+/* What the first lines of store.yaml repeat of the manifest. */
+struct notes {
+    bool has_end;    /* archives of esdb 0.4 lack it */
+    bool has_option; /* and those up to 1.3 lack this */
+    struct es_listed_end end;
+    int with_archive;
+};
+
+static struct notes read_notes(struct cmd_tar_reader *r) {
+    char text[ES_END_NOTE_SIZE + ES_OPTION_NOTE_SIZE] = "";
+    struct notes n = {0};
     uint64_t size;
-    return cmd_tar_find(r, "store.yaml", &size) && size >= sizeof line && cmd_tar_read(r, line, sizeof line - 1) &&
-           sscanf(line, ES_END_NOTE, &out->index, &out->checksum) == 2;
+    if (!cmd_tar_find(r, "store.yaml", &size) ||
+        !cmd_tar_read(r, text, size < sizeof text ? (size_t)size : sizeof text - 1))
+        return n;
+    const int count = sscanf(text, ES_END_NOTE ES_OPTION_NOTE, &n.end.index, &n.end.checksum, &n.with_archive);
+    n.has_end = count >= 2;
+    n.has_option = count == 3;
+    return n;
 }
 
 /* An es_backup_unpack. */
@@ -54,7 +68,7 @@ static bool open_backup(struct cmd_tar_reader *r, const char *file, struct es_ba
     return is_open;
 }
 
-static int compare(esdb *db, const char *file, struct es_backup_reader *b, const char **reason_to_keep) {
+static int compare(esdb *db, const char *file, struct es_backup_reader *b, struct cmd_earlier_tar *out) {
     enum es_backup_relation relation;
     struct esdb_error err = {0};
     const int rc = es_compare_with_backup(db, b, &relation, &err);
@@ -64,39 +78,43 @@ static int compare(esdb *db, const char *file, struct es_backup_reader *b, const
         es_warn(ES_WARN_REPLACED_BACKUP, "%s: replacing a backup that could not be compared with the store: %s", file,
                 err.text);
     else if (relation == ES_BACKUP_OF_OTHER_STORE)
-        *reason_to_keep = "a backup of another store";
+        *out = (struct cmd_earlier_tar){.reason_to_keep = "a backup of another store"};
     else if (relation != ES_BACKUP_OF_STORE)
         return cmd_report(es_refuse_backup(file, relation, "file", &err), &err);
     return 0;
 }
 
-static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r, const char **reason_to_keep) {
+static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r, struct cmd_earlier_tar *out) {
     struct es_backup_reader b;
-    struct es_listed_end end;
-    const bool has_end = read_noted_end(r, &end);
+    const struct notes noted = read_notes(r);
+    const bool is_confirmed = noted.has_end && es_store_confirms_end(db, noted.end);
     int status = 0;
-    if (has_end && es_store_confirms_end(db, end))
+    out->with_archive = noted.with_archive != 0;
+    if (is_confirmed && noted.has_option)
         return 0;
-    if (open_backup(r, file, &b))
-        status = compare(db, file, &b, reason_to_keep);
-    else if (has_end)
-        *reason_to_keep = "a damaged backup, which may have events that the store lacks";
+    const bool is_open = open_backup(r, file, &b);
+    if (is_open)
+        out->with_archive = b.contents.with_archive != 0;
+    if (is_open && !is_confirmed)
+        status = compare(db, file, &b, out);
+    else if (noted.has_end && !is_confirmed)
+        out->reason_to_keep = "a damaged backup, which may have events that the store lacks";
     es_backup_reader_release(&b);
     return status;
 }
 
-int cmd_backup_check_earlier_tar(esdb *db, const char *file, const char **reason_to_keep) {
+int cmd_backup_check_earlier_tar(esdb *db, const char *file, struct cmd_earlier_tar *out) {
     struct cmd_tar_reader r;
     struct stat st;
     int status = 0;
-    *reason_to_keep = NULL;
+    *out = (struct cmd_earlier_tar){0};
     if (lstat(file, &st) < 0 || !S_ISREG(st.st_mode)) /* of a symbolic link, only the link is replaced */
         return 0;
     int fd = es_open_input(file);
     if (fd < 0)
         return 0;
     if (cmd_tar_reader_init(&r, fd) == 0)
-        status = check_archive(db, file, &r, reason_to_keep);
+        status = check_archive(db, file, &r, out);
     cmd_tar_reader_release(&r);
     es_close(&fd);
     return status;

@@ -124,15 +124,16 @@ static int update_settings(struct stream *s, const char *written) {
     return strcmp(text, written) == 0 ? 0 : put_file(s, "store.yaml", 0600, text, len);
 }
 
-/* The note tells a later run what the archive holds, so that it need not read as far as the manifest. */
+/* The notes tell a later run what the archive holds, so that it need not read as far as the manifest. */
 static int put_settings(struct stream *s, const char *settings) {
-    char text[ES_END_NOTE_SIZE + SETTINGS_SIZE];
+    char text[ES_END_NOTE_SIZE + ES_OPTION_NOTE_SIZE + SETTINGS_SIZE];
     struct es_frame_at end = {0};
     const uint64_t index = s->from.visible.index;
     const int rc = index > 0 ? es_frame_by_index(s->from.db, index, &end, s->err) : 0;
     if (rc < 0)
         return rc;
-    snprintf(text, sizeof text, ES_END_NOTE "%s", index, end.checksum, settings);
+    snprintf(text, sizeof text, ES_END_NOTE ES_OPTION_NOTE "%s", index, end.checksum,
+             s->from.manifest.with_archive != 0, settings);
     return put_file(s, "store.yaml", 0600, text, strlen(text));
 }
 

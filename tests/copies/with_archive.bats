@@ -666,3 +666,32 @@ assert_kept() {
     esdb-backup --with-archive --tar bk.tar --json >summary || true
     assert_equal "$(jq -c '[.archives, .set_aside]' summary)" '[1,["bk.tar.kept-1"]]'
 }
+
+@test "a tar file remembers the option for its own store" {
+    back_up_tar 0
+    for _ in 1 2; do
+        run -0 esdb-backup --strict --tar bk.tar --name bk
+        refute_output --partial 'not part of'
+        tar -tf bk.tar bk/archive/a/0-5.archive
+    done
+    esdb-init other
+    esdb-backup -q -S ./other --tar bk.tar
+    run -1 grep -a 'with_archive' bk.tar
+}
+
+@test "versions 1.3 and 1.4 restore and update each other's backups" {
+    needs_release 1.3.0 esdb-backup esdb-read esdb-tar
+    PATH=$OLD:$PATH back_up_both 0
+    esdb-backup -q --strict restore bk from-old
+    assert_events from-old e{0..9}
+    keep 2
+    esdb-backup -q --strict --tar bk.tar --name bk # the option is only in the manifest of the earlier file
+    tar -xf bk.tar --one-top-level=unpacked
+    PATH=$OLD:$PATH back_up_tar 0
+    assert_kept
+    backs_up_silently
+    PATH=$OLD:$PATH restores_alone e{0..9}
+    rm -rf bk new
+    mv unpacked/bk bk
+    PATH=$OLD:$PATH restores_alone e{0..9}
+}
