@@ -133,6 +133,7 @@ static void count_missing(struct es_archive_tally *t, const struct es_archive_au
             continue;
         }
         t->lacking++;
+        es_buffer_printf(&t->absent, "%s\n", f->key);
         add_warning(t, "the backup lacks the archive %s%s", f->key,
                     t->db->settings.replicated ? ", which this node may have yet to copy from another one" : "");
     }
@@ -140,9 +141,14 @@ static void count_missing(struct es_archive_tally *t, const struct es_archive_au
 
 /* The audit does not miss these if the log does not say where they were archived. */
 static void count_refused(struct es_archive_tally *t) {
+    const bool are_counted = t->lacking > 0;
     struct es_archive_entry e;
-    for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
-        t->lacking += is_lacking(t, e.key);
+    for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);) {
+        if (!is_lacking(t, e.key))
+            continue;
+        t->lacking += !are_counted;
+        es_buffer_printf(&t->absent, "%s\n", e.key);
+    }
 }
 
 int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {
@@ -158,10 +164,9 @@ int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err) {
     if (rc < 0)
         add_warning(t, "not checked: whether the backup has all archives: %s", why.text);
     count_missing(t, &audit);
-    if (t->lacking == 0)
-        count_refused(t);
+    count_refused(t);
     es_archive_audit_release(&audit);
-    if (covered < 0 || t->taken.failed || t->refused.failed || t->warnings.failed)
+    if (covered < 0 || t->taken.failed || t->refused.failed || t->absent.failed || t->warnings.failed)
         return es_fail(err, -ENOMEM, "archives");
     return es_is_shortage(rc) ? es_pass_on(err, rc, &why) : 0;
 }
@@ -175,6 +180,7 @@ void es_archive_tally_warn(const struct es_archive_tally *t) {
 void es_archive_tally_release(struct es_archive_tally *t) {
     es_buffer_release(&t->taken);
     es_buffer_release(&t->refused);
+    es_buffer_release(&t->absent);
     es_buffer_release(&t->warnings);
     es_coverage_release(&t->have);
     es_archive_rules_release(&t->rules);

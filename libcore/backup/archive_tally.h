@@ -18,6 +18,7 @@ struct es_archive_tally {
     struct es_buffer refused;  /* a key list */
     struct es_buffer warnings; /* each followed by a NUL */
     size_t lacking;            /* archives that the backup should have */
+    struct es_buffer absent;   /* a key list of what it lacks, which may name versions twice */
     bool is_overtaken;         /* archives were erased or deleted after `end` */
     struct es_coverage have;
     size_t covered; /* the bytes of `taken` that are in `have` */
@@ -40,7 +41,7 @@ void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const 
 bool es_archive_tally_needs(struct es_archive_tally *t, const char *key);
 void es_archive_tally_keep(struct es_archive_tally *t, const char *key);
 
-/* At the end: sets `lacking` and `is_overtaken`, and adds the warnings. 0 or -ENOMEM. */
+/* At the end: sets `lacking`, `absent` and `is_overtaken`, and adds the warnings. 0 or -ENOMEM. */
 int es_archive_tally_audit(struct es_archive_tally *t, struct esdb_error *err);
 
 /* Passes the warnings to es_warn(). */

@@ -197,12 +197,9 @@ static int visit_all(struct gathering *g) {
 static int note_lacking(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
     struct gathering *g = context;
     g->lacks_own |= gap->was_in_store;
-    const struct es_archive_entry *e = &gap->versions;
-    const uint64_t stream = es_origin_name(g->from->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
-    const struct es_backup_gap noted = {stream, e->from, e->to, gap->position};
-    if (es_buffer_add(&g->from->gaps, &noted, sizeof noted) < 0 || es_buffer_printf(&g->lacking, "%s\n", e->key) < 0)
+    if (es_buffer_printf(&g->lacking, "%s\n", gap->versions.key) < 0)
         return es_fail(err, -ENOMEM, "archives");
-    return 0;
+    return es_backup_note_gap(g->from, gap, err);
 }
 
 static bool has_changed(const struct es_archive_rules *then, const struct es_archive_rules *now,

@@ -7,11 +7,13 @@
 #include "libcore/base/number.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
+#include "libcore/stream/origin.h"
 
 struct taking {
     struct es_backup_source *from;
     const struct es_archive_sink *sink;
     struct es_archive_tally tally;
+    struct es_coverage absent; /* tally.absent */
     struct esdb_error *err;
 };
 
@@ -110,6 +112,35 @@ static int keep_needed(struct taking *t) {
     return rc;
 }
 
+static uint64_t stream_of(const struct es_backup_source *s, const struct es_archive_gap *gap) {
+    return es_origin_name(s->db->settings.user.store_id, ES_ARCHIVE_STREAM(&gap->versions));
+}
+
+int es_backup_note_gap(struct es_backup_source *s, const struct es_archive_gap *gap, struct esdb_error *err) {
+    const struct es_backup_gap noted = {stream_of(s, gap), gap->versions.from, gap->versions.to, gap->position};
+    return es_buffer_add(&s->gaps, &noted, sizeof noted) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+}
+
+/* The other gaps are archives outside the store, which this backup is not meant to have. */
+static int note_if_absent(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct taking *t = context;
+    if (!es_coverage_overlaps(&t->absent, stream_of(t->from, gap), gap->versions.from, gap->versions.to))
+        return 0;
+    return es_backup_note_gap(t->from, gap, err);
+}
+
+static int list_gaps(struct taking *t) {
+    struct es_archive_rules rules;
+    int rc = es_archive_rules_before(t->from->db, t->tally.end, &rules, t->err);
+    if (rc == 0)
+        rc = es_coverage_add(&t->absent, t->from->db, es_buffer_text(&t->tally.absent), t->err);
+    if (rc == 0)
+        rc = es_coverage_each_gap(&t->tally.have, &rules, t->tally.end, note_if_absent, t, t->err);
+    es_coverage_release(&t->absent);
+    es_archive_rules_release(&rules);
+    return rc;
+}
+
 int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err) {
     struct taking t = {.from = s, .sink = sink, .tally = {.db = s->db, .end = s->end.position}, .err = err};
     const bool expects_all =
@@ -127,9 +158,11 @@ int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink 
         rc = es_archive_tally_audit(&t.tally, err);
     if (rc == 0 && t.tally.is_overtaken)
         rc = es_fail(err, ESDB_EUNAVAILABLE, ES_ARCHIVES_CHANGED, s->db->path);
+    s->flaw = expects_all && t.tally.lacking > 0 ? ES_LACKS_ARCHIVES : NULL;
+    if (rc == 0 && s->flaw)
+        rc = list_gaps(&t);
     if (rc == 0)
         es_archive_tally_warn(&t.tally);
-    s->flaw = expects_all && t.tally.lacking > 0 ? ES_LACKS_ARCHIVES : NULL;
     es_archive_tally_release(&t.tally);
     return rc;
 }

@@ -19,11 +19,15 @@ struct es_archive_sink {
     int (*keep)(void *context, const char *key, const struct es_backup_archive *a);
 };
 
-/* After the segments: takes the archives, lists them in the manifest, and sets s->flaw. ESDB_EUNAVAILABLE: an
+/* After the segments: takes the archives, lists them in the manifest, and sets s->flaw and s->gaps. ESDB_EUNAVAILABLE: an
  * erasure or a deletion has overtaken the backup. */
 int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err);
 
-/* What that does if the manifest has with_archive. In backup_all_archives.c. */
+/* Adds a gap to s->gaps. */
+struct es_archive_gap;
+int es_backup_note_gap(struct es_backup_source *s, const struct es_archive_gap *gap, struct esdb_error *err);
+
+/* What es_backup_archives() does if the manifest has with_archive. In backup_all_archives.c. */
 int es_backup_all_archives(struct es_backup_source *s, const struct es_archive_sink *sink, struct esdb_error *err);
 
 /* ---- backup_archive_folder.c ---- */

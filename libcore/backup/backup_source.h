@@ -29,7 +29,7 @@ struct es_backup_source {
     struct es_backup_manifest manifest;
     struct esdb_backup_result r;
     const char *flaw;            /* static text: why the backup is incomplete; NULL: it is not */
-    struct es_buffer gaps;       /* struct es_backup_gap; only a backup with all archives lists them */
+    struct es_buffer gaps;       /* struct es_backup_gap */
     int listing_error;           /* why the store has not listed the end */
     bool began_with_erased_data; /* in the log */
 };

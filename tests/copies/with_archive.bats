@@ -695,3 +695,18 @@ assert_kept() {
     mv unpacked/bk bk
     PATH=$OLD:$PATH restores_alone e{0..9}
 }
+
+@test "a backup without the option keeps an earlier one that has the store's own lost archive, once" {
+    esdb-backup -q bk
+    keep 2 --archive="$ESDB_STORE/archive"
+    esdb-backup -q --tar bk.tar
+    cp bk.tar complete
+    rm "$ESDB_STORE/archive/a/6-7.archive"
+    for _ in 1 2; do
+        run -9 esdb-backup -q --tar bk.tar
+        run -9 esdb-backup -q bk
+    done
+    assert_kept bk.kept-1 bk.tar.kept-1
+    cmp complete bk.tar.kept-1
+    esdb-backup --check 1h
+}
