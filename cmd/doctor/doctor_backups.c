@@ -264,6 +264,9 @@ static void report_named(struct doctor *d, const struct doctor_backup *b) {
                es_continuous_is_in_first_pass(d->db, b->where)) {
         f.text = cmd_doctor_text("%s cannot be restored yet, because its first pass has not finished", b->where);
         f.advice = "Wait for that. If esdb-backup --follow is not running, start it.";
+    } else if (b->fault.code == ESDB_EINCOMPLETE && b->kind == DOCTOR_ORDINARY) {
+        f.text = b->fault.text;
+        f.advice = "Keep this backup. Make the directory of those archives available, and back up to it again.";
     } else if (b->fault.code == ESDB_ECORRUPT || b->fault.code == ESDB_EINCOMPLETE) {
         f.state = DOCTOR_DAMAGED;
         f.text = b->fault.text;

@@ -710,3 +710,14 @@ assert_kept() {
     cmp complete bk.tar.kept-1
     esdb-backup --check 1h
 }
+
+@test "a deep check by the doctor names what a backup lacks, and does not take that for damage" {
+    mv cold away
+    run -9 esdb-backup -q --with-archive bk
+    mv away cold
+    run -9 esdb-doctor --deep --backup bk
+    assert_output --partial 'lacks the archive a/0-5.archive'
+    refute_output --partial 'mv '
+    esdb-backup -q bk
+    esdb-doctor -q --deep --backup bk
+}
