@@ -88,21 +88,27 @@ static int record_in_cluster(esdb_archive *a, const struct es_archive_entry *e, 
     return rc;
 }
 
-/* Returns whether the archive is the store's old copy of one that was relocated, and then tries to record that it has moved out. */
-static bool try_to_record_move(esdb_archive *a, const struct es_archive_rules *rules,
-                               const struct es_archive_entry *e) {
-    struct es_evidence moved = {0};
+/* In the store's own folder: tries to record that the versions of which another directory has a verified copy have moved out,
+ * and adds them to *remaining. */
+static int note_copies(esdb_archive *a, const struct es_archive_rules *rules, const struct es_archive_entry *e,
+                       struct es_coverage *remaining) {
+    const uint64_t stream = es_origin_name(a->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+    struct es_evidence copies = {0};
     esdb *writer;
-    es_evidence_want(&moved, a->db, e);
-    const bool has_moved = es_evidence_gather_moved_out(&moved, a, &rules->notes, NULL) == 0 &&
-                           moved.verified.ranges.len > 0 && !es_coverage_lacks(&moved.verified, rules, e);
-    es_evidence_release(&moved);
-    if (has_moved && esdb_open(a->db->path, ESDB_APPEND, &writer, NULL) == 0) {
-        const uint64_t stream = es_origin_name(a->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
-        (void)es_archive_append_moved_out(writer, stream, e->from, e->to, NULL);
-        esdb_close(writer);
+    int rc = esdb_open(a->db->path, ESDB_APPEND, &writer, NULL);
+    if (rc < 0)
+        return rc;
+    es_evidence_want(&copies, a->db, e);
+    rc = es_evidence_gather_moved_out(&copies, a, rules, writer, NULL);
+    if (rc == 0 && copies.verified.ranges.len > 0) {
+        es_buffer_add_text(&remaining->ranges, es_buffer_text(&copies.verified.ranges));
+        rc = es_coverage_join(remaining, NULL);
+        if (rc == 0) /* a deletion takes precedence for the versions that have no copy */
+            rc = es_archive_append_moved_out(writer, stream, e->from, e->to, NULL);
     }
-    return has_moved;
+    es_evidence_release(&copies);
+    esdb_close(writer);
+    return rc;
 }
 
 /* For an archive that no node copies: gives up only those versions that no remaining archive has. */
@@ -118,9 +124,10 @@ static void try_to_record(esdb_archive *a, const struct es_archive_entry *e) {
         rc = es_evidence_gather(&remaining, a, e->key, NULL);
     if (rc == 0 && !es_archive_is_in_store(a))
         rc = es_evidence_gather_elsewhere(&remaining, a->db, a->where, NULL, NULL);
+    else if (rc == 0 && es_coverage_lacks(&remaining.verified, &rules, e))
+        rc = note_copies(a, &rules, e, &remaining.verified);
     while (rc == 0 && es_coverage_narrow(&remaining.verified, &rules, &lost)) {
-        if (!try_to_record_move(a, &rules, &lost))
-            rc = record(a->db, &lost, false, NULL);
+        rc = record(a->db, &lost, false, NULL);
         lost.from = lost.to + 1;
         lost.to = e->to;
     }

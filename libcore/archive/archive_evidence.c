@@ -141,15 +141,50 @@ int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *ex
     return rc;
 }
 
-int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_notes *notes,
-                                 struct esdb_error *err) {
-    int rc = 0;
+struct arrival {
+    const esdb *db;
+    const struct es_coverage *copies;
+    uint64_t since; /* the directory is expected to have only what was archived after this position */
+};
+
+static int stop_if_unexpected(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    const struct arrival *x = context;
+    const struct es_archive_entry *e = &gap->versions;
+    (void)err;
+    return gap->position < x->since && es_coverage_overlaps(x->copies, name_of(x->db, e), e->from, e->to) ? ESDB_END
+                                                                                                          : 0;
+}
+
+/* Checks and erasures look in a directory only for what may have been archived or moved there. */
+static int expect_copies(esdb *writer, const struct es_archive_rules *rules, const char *where,
+                         const struct es_coverage *copies, struct esdb_error *err) {
+    const struct es_coverage nothing = {0};
+    const struct es_archive_place *place = es_archive_place_find(&rules->notes, where);
+    struct arrival x = {rules->db, copies, place ? place->since : UINT64_MAX};
+    const int rc = x.since > 0 ? es_coverage_each_gap(&nothing, rules, UINT64_MAX, stop_if_unexpected, &x, err) : 0;
+    return rc == ESDB_END ? es_archive_append_move(writer, where, 0, err) : rc;
+}
+
+int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_rules *rules,
+                                 esdb *writer, struct esdb_error *err) {
+    struct es_locations list;
     if (v->wanted.ranges.len == 0 || !es_archive_is_in_store(a) || a->db->settings.replicated)
         return 0;
-    for (ES_EACH(es_archive_place, p, notes->places))
-        if (rc == 0 && p->since == 0 && p->where[0] == '/')
-            rc = gather_in(v, a->db, p->where, a->where, NULL, err);
-    return rc;
+    int rc = es_locations_load(a->db, NULL, &list, err);
+    for (ES_EACH(es_location, l, list.all)) {
+        if (rc != 0 || l->kind == ES_LOCATION_OWN || l->kind == ES_LOCATION_COMMAND)
+            continue;
+        struct es_evidence here = {0};
+        es_buffer_add_text(&here.wanted.ranges, es_buffer_text(&v->wanted.ranges));
+        rc = gather_in(&here, a->db, l->where, a->where, NULL, err);
+        if (rc == 0 && here.verified.ranges.len > 0) {
+            es_buffer_add_text(&v->verified.ranges, es_buffer_text(&here.verified.ranges));
+            rc = expect_copies(writer, rules, l->where, &here.verified, err);
+        }
+        es_evidence_release(&here);
+    }
+    es_locations_release(&list);
+    return rc == 0 ? es_coverage_join(&v->verified, err) : rc;
 }
 
 bool es_archive_is_named_by_policy(const esdb_archive *a, const struct es_archive_policies *all,

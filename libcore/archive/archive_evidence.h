@@ -27,10 +27,10 @@ int es_evidence_gather(struct es_evidence *v, esdb_archive *a, const char *excep
 int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *except, const char *also_except,
                                  struct esdb_error *err);
 
-/* The same for the directories to which archives of the store's own folder were relocated. Does nothing unless `a` is that folder,
- * and not of a cluster. */
-int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_notes *notes,
-                                 struct esdb_error *err);
+/* The same before archives are deleted from the store's own folder. A directory that has a copy which the store would not look for
+ * there is recorded through `writer` as the destination of a move. Does nothing unless `a` is that folder, and not of a cluster. */
+int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_rules *rules,
+                                 esdb *writer, struct esdb_error *err);
 
 void es_evidence_release(struct es_evidence *v);
 

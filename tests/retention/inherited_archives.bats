@@ -195,3 +195,53 @@ replace_original() {
     run -0 esdb-read a --with-archive --count
     assert_output 10
 }
+
+# restore_with_spares: the copy has each archive of "cold" in its own directory too.
+restore_with_spares() {
+    esdb-backup -q -S store --with-archive ./whole
+    rm -r store copy
+    esdb-backup -q restore whole copy
+    esdb-stream set --archive=cold '*'
+}
+
+backup_keeps_what_cold_loses() {
+    assert_silent esdb-backup -q --strict --with-archive ./whole
+    rm -r cold/a
+    run -9 esdb-backup -q --strict --with-archive ./whole
+    assert_equal "$(esdb-read -S ./whole a --with-archive --count)" 5
+}
+
+@test "deleting the spare copy in a restored store gives nothing up" {
+    restore_with_spares
+    esdb-archive delete --archive=copy/archive a/0-2.archive
+    backup_keeps_what_cold_loses
+}
+
+@test "expiring only the spare copy gives nothing up either" {
+    restore_with_spares
+    esdb-archive delete -q --archive=copy/archive --before 2200-01-01 a
+    backup_keeps_what_cold_loses
+}
+
+@test "deleting the last copy is recorded, and so is deleting one whose twin is damaged" {
+    restore_with_spares
+    cp -a copy twin
+    esdb-archive delete --archive=copy/archive a/0-2.archive
+    truncate -s 20 cold/a/0-2.archive
+    esdb-archive -S twin delete --archive=twin/archive a/0-2.archive
+    esdb-archive delete --archive=cold a/0-2.archive
+    assert_silent esdb-verify -q
+    assert_silent esdb-verify -q -S twin
+}
+
+@test "a copy that was made by hand in the directory of a policy is expected there" {
+    esdb-stream set --archive '*'
+    night 2
+    mkdir later
+    cp -a copy/archive/a later
+    esdb-stream set --archive=later '*'
+    esdb-archive delete --archive=copy/archive a/3-7.archive
+    assert_silent esdb-verify -q
+    rm later/a/3-7.archive
+    run -5 esdb-verify -q
+}
