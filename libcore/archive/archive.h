@@ -251,6 +251,9 @@ int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner 
  * remembers the answer. */
 bool es_archive_is_foreign(esdb_archive *a, const char *key);
 
+/* The same for an archive of another history, in a store that was restored. */
+bool es_archive_is_abandoned(esdb_archive *a, const char *key);
+
 /* Checks that this store may rewrite or delete an archive. ESDB_ECONFLICT: it is another store's. ESDB_EHISTORY: it is
  * of another history and outside the store's own folder, so that the store with that history may still use it. */
 int es_archive_may_change(const esdb_archive *a, const char *key, enum es_archive_owner owner, struct esdb_error *err);

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "libcore/archive/archive_check.h"
+#include "libcore/archive/archive_evidence.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/removals.h"
@@ -44,13 +45,32 @@ static uint64_t skip_erased(struct esdb_text erased, uint64_t version) {
     return version;
 }
 
-/* Its key may hide that the store's own events with those versions are in a former directory. */
-static bool is_of_other_history(const struct es_listed_archive *e) {
+/* Its key says nothing about the store's own events with those versions. */
+static bool is_abandoned(const struct es_listed_archive *e) {
     char key[FMT_ARCHIVE_KEY_ROOM];
-    enum es_archive_owner owner;
-    return e->location->db->settings.restored &&
-           es_archive_owner_of(e->location, es_listed_archive_key(e, key), &owner, NULL) == 0 &&
-           owner == ES_ARCHIVE_OF_OTHER_HISTORY;
+    return es_archive_is_abandoned(e->location, es_listed_archive_key(e, key));
+}
+
+/* Returns the next abandoned archive after `previous` (NULL: the first) whose key has this version, or NULL. */
+static const struct es_listed_archive *next_abandoned(const struct check *c, struct esdb_text stream, uint64_t version,
+                                                      const struct es_listed_archive *previous) {
+    size_t i = previous ? (size_t)(previous - c->catalog->archives) + 1 : es_archive_catalog_find(c->catalog, stream);
+    for (; i < c->catalog->count; i++) {
+        const struct es_listed_archive *e = &c->catalog->archives[i];
+        if (!fmt_text_equal(e->stream, stream) || e->from > version)
+            break;
+        if (e->to >= version && is_abandoned(e))
+            return e;
+    }
+    return NULL;
+}
+
+/* Returns the first version at or after `version` that no abandoned archive shares with the store. */
+static uint64_t skip_shared(const struct check *c, struct esdb_text stream, uint64_t version) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    for (const struct es_listed_archive *e = NULL; (e = next_abandoned(c, stream, version, e));)
+        version = es_archive_skip_shared(e->location, es_listed_archive_key(e, key), version);
+    return version;
 }
 
 /* Narrows *first .. *last to the first range in it that no archive has. Returns false if there is none. */
@@ -65,7 +85,7 @@ static bool find_gap(const struct check *c, struct esdb_text stream, struct esdb
         const bool is_trusted = c->trusts_keys && !e->location->is_only_configured;
         if (e->to < *first || (!is_trusted && es_archive_is_foreign(e->location, es_listed_archive_key(e, key))))
             continue;
-        if (c->filling && is_of_other_history(e))
+        if ((c->filling || !c->trusts_keys) && is_abandoned(e))
             continue;
         if (e->from > *first)
             *last = e->from - 1;
@@ -81,7 +101,7 @@ static bool excuses_gap(const struct check *c, const struct es_archive_deletion 
     return d->has_expired && (d->last_position < c->q->from_position || d->last_epoch_us < c->q->since_us);
 }
 
-/* Like find_gap(), but skips what a deletion excuses. */
+/* Like find_gap(), but skips what a deletion excuses, and the events before the fork in an abandoned archive. */
 static bool find_missing(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                          uint64_t *last) {
     const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->notes.deletions.at;
@@ -91,9 +111,12 @@ static bool find_missing(const struct check *c, struct esdb_text stream, struct 
         size_t i = 0;
         while (i < count && (d[i].stream != name || d[i].from > *first || d[i].to < *first || !excuses_gap(c, &d[i])))
             i++;
-        if (i == count)
+        if (i == count && c->trusts_keys)
             return true;
-        *first = d[i].to + 1;
+        const uint64_t next = i < count ? d[i].to + 1 : skip_shared(c, stream, *first);
+        if (next == *first)
+            return true;
+        *first = next;
         *last = end;
     }
     return false;
@@ -113,9 +136,9 @@ static bool is_outside_query(const struct check *c, struct esdb_text stream, uin
         const struct es_listed_archive *e = &c->catalog->archives[i];
         if (!fmt_text_equal(e->stream, stream))
             break;
-        if (e->to < first)
+        if (e->to < first && !is_abandoned(e))
             earlier = e;
-        else if (e->from > last)
+        else if (e->from > last && !is_abandoned(e))
             later = e;
     }
     if (later && esdb_archive_verify(later->location, es_listed_archive_key(later, key), &info, NULL) == 0 &&
@@ -125,14 +148,12 @@ static bool is_outside_query(const struct check *c, struct esdb_text stream, uin
            info.own && (info.last_position >= c->q->to_position || info.last_epoch_us > c->q->until_us);
 }
 
-/* Like find_missing(), but skips the gaps of a summary that do not concern the query. A restored store fills even those,
- * because a reader that meets an abandoned history looks for the store's own archives of the same versions. */
+/* Like find_missing(), but skips the gaps of a summary that do not concern the query. */
 static bool find_wanted(const struct check *c, const struct es_removal *r, struct esdb_text erased, uint64_t *first,
                         uint64_t *last) {
     const uint64_t end = *last;
-    const bool wants_all = r->replaced_position == 0 || (c->filling && c->a->db->settings.restored);
     while (find_missing(c, r->stream, erased, first, last)) {
-        if (wants_all || !is_outside_query(c, r->stream, *first, *last))
+        if (r->replaced_position == 0 || !is_outside_query(c, r->stream, *first, *last))
             return true;
         *first = *last + 1;
         *last = end;
@@ -156,15 +177,23 @@ static void fill_gap(esdb_archive *a, struct filling *f, struct esdb_text stream
     }
 }
 
+static int report_gap(const struct check *c, struct esdb_text stream, uint64_t first, uint64_t last,
+                      struct esdb_error *err) {
+    char searched[ES_SEARCHED_ROOM], key[FMT_ARCHIVE_KEY_ROOM];
+    const struct es_listed_archive *other = c->trusts_keys ? NULL : next_abandoned(c, stream, first, NULL);
+    return es_fail_stream(err, ESDB_EINCOMPLETE, stream,
+                          "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s%s%s", first, last,
+                          es_archive_searched(c->a, searched),
+                          other ? "; the events with those versions are of another history in " : "",
+                          other ? es_listed_archive_key(other, key) : "");
+}
+
 /* Fills the gaps within first .. end, or reports the first of them. */
 static int handle_gaps(const struct check *c, const struct es_removal *r, struct esdb_text erased, uint64_t first,
                        uint64_t end, struct esdb_error *err) {
-    char searched[ES_SEARCHED_ROOM];
     for (uint64_t last = end; find_wanted(c, r, erased, &first, &last); first = last + 1, last = end) {
         if (!c->filling)
-            return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
-                                  "versions %" PRIu64 "..%" PRIu64 " were archived, but are not in %s", first, last,
-                                  es_archive_searched(c->a, searched));
+            return report_gap(c, r->stream, first, last, err);
         fill_gap(c->a, c->filling, r->stream, first, last);
         if (last == end)
             break;

@@ -94,6 +94,20 @@ int es_evidence_examine(struct es_evidence *v, esdb_archive *a, const struct es_
     return 0;
 }
 
+uint64_t es_archive_skip_shared(esdb_archive *a, const char *key, uint64_t version) {
+    struct es_evidence v = {0};
+    struct es_archive_entry e;
+    if (es_archive_entry_parse(key, &e, NULL) < 0)
+        return version;
+    es_evidence_want(&v, a->db, &e);
+    if (es_coverage_join(&v.wanted, NULL) == 0 && es_evidence_examine(&v, a, &e, NULL) == 0 &&
+        es_coverage_join(&v.verified, NULL) == 0)
+        while (version <= e.to && es_coverage_overlaps(&v.verified, name_of(a->db, &e), version, version))
+            version++;
+    es_evidence_release(&v);
+    return version;
+}
+
 /* ---- locations ---- */
 
 int es_evidence_gather(struct es_evidence *v, esdb_archive *a, const char *except, struct esdb_error *err) {

@@ -20,6 +20,9 @@ void es_evidence_want(struct es_evidence *v, const esdb *db, const struct es_arc
 int es_evidence_examine(struct es_evidence *v, esdb_archive *a, const struct es_archive_entry *e,
                         struct esdb_error *err);
 
+/* Returns the first version at or after `version` that this one archive does not have for the store. */
+uint64_t es_archive_skip_shared(esdb_archive *a, const char *key, uint64_t version);
+
 /* Reads the archives of a location, except the one with a key (NULL: none). Fails if the location cannot be listed. */
 int es_evidence_gather(struct es_evidence *v, esdb_archive *a, const char *except, struct esdb_error *err);
 

@@ -11,10 +11,8 @@ struct comparison {
     esdb *db;
     struct esdb_text stream;
     struct es_version_range versions;
-    const struct esdb_query *range; /* only removals within its positions and times count; NULL: all do */
     uint64_t fork_position, own_from;
     struct es_coverage *have;
-    struct es_archive_rules rules;
 };
 
 static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_removal *, struct esdb_error *),
@@ -23,12 +21,6 @@ static int each_removal(struct comparison *c, int (*fn)(void *, const struct es_
     struct es_stream_filter only;
     q.from_version = c->versions.from;
     q.to_version = c->versions.to;
-    if (c->range) {
-        q.from_position = c->range->from_position;
-        q.to_position = c->range->to_position;
-        q.since_us = c->range->since_us;
-        q.until_us = c->range->until_us;
-    }
     int rc = es_stream_filter_init(&only, &q, err);
     if (rc < 0)
         return rc;
@@ -169,30 +161,4 @@ uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, 
     if (fork->certain_end == 0 || versions.from > versions.to)
         return UINT64_MAX;
     return each_removal(&c, note_if_after_fork, NULL) < 0 ? versions.from : c.own_from;
-}
-
-static int stop_if_lacking(void *context, const struct es_removal *r, struct esdb_error *err) {
-    const struct comparison *c = context;
-    struct es_archive_entry e = {.stream_len = c->stream.len,
-                                 .from = MAX(r->first_version, c->versions.from),
-                                 .to = MIN(r->last_version, c->versions.to)};
-    (void)err;
-    memcpy(e.stream, c->stream.at, c->stream.len);
-    return r->archived && es_coverage_lacks(c->have, &c->rules, &e) ? ESDB_END : 0;
-}
-
-bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
-                                struct es_version_range versions, const struct esdb_query *range,
-                                struct es_coverage *have) {
-    struct comparison c = {.db = db, .stream = stream, .versions = versions, .range = range, .have = have};
-    assert(stream.len <= FMT_STREAM_NAME_MAX);
-    if (fork->certain_end == 0)
-        return true;
-    int rc = es_archive_rules_load(db, &c.rules, NULL);
-    if (rc == 0)
-        rc = es_archive_fork_cover(db, fork, stream, versions, have, NULL);
-    if (rc == 0)
-        rc = each_removal(&c, stop_if_lacking, NULL);
-    es_archive_rules_release(&c.rules);
-    return rc != 0;
 }

@@ -38,11 +38,4 @@ int es_archive_fork_cover(esdb *db, const struct es_archive_fork *fork, struct e
 uint64_t es_archive_fork_own_from(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
                                   struct es_version_range versions);
 
-/* For versions whose events in that archive are not shared: returns whether the store may have archived events of its own with them
- * that it still expects, that may be within the positions and times of `range`, and that *have lacks. The archive's key would
- * hide that. Extends *have. True if in doubt. */
-bool es_archive_fork_hides_loss(esdb *db, const struct es_archive_fork *fork, struct esdb_text stream,
-                                struct es_version_range versions, const struct esdb_query *range,
-                                struct es_coverage *have);
-
 #endif

@@ -234,7 +234,7 @@ int es_archive_check_history(esdb *db, const char *key, const struct es_archive_
 
 struct verdict {
     uint64_t key; /* its hash */
-    bool foreign;
+    enum es_archive_owner owner;
 };
 
 static struct verdict *find_verdict(const esdb_archive *a, const char *key) {
@@ -246,8 +246,8 @@ static struct verdict *find_verdict(const esdb_archive *a, const char *key) {
     return NULL;
 }
 
-static void remember(esdb_archive *a, const char *key, bool foreign) {
-    const struct verdict v = {fmt_checksum(key, strlen(key)), foreign};
+static void remember(esdb_archive *a, const char *key, enum es_archive_owner owner) {
+    const struct verdict v = {fmt_checksum(key, strlen(key)), owner};
     struct verdict *cached = find_verdict(a, key);
     if (cached)
         *cached = v;
@@ -275,7 +275,7 @@ int es_archive_find_owner(esdb_archive *a, const char *key, int rc, const struct
         *owner = ES_ARCHIVE_OF_OTHER_STORE;
     else if (rc < 0 || (rc = es_archive_decide_owner(a->db, m, owner, err)) < 0)
         return rc;
-    remember(a, key, *owner == ES_ARCHIVE_OF_OTHER_STORE);
+    remember(a, key, *owner);
     return 0;
 }
 
@@ -306,12 +306,20 @@ int es_archive_owner_of(esdb_archive *a, const char *key, enum es_archive_owner 
     return rc;
 }
 
-bool es_archive_is_foreign(esdb_archive *a, const char *key) {
+static bool is_known_as(esdb_archive *a, const char *key, enum es_archive_owner wanted) {
     const struct verdict *cached = find_verdict(a, key);
     enum es_archive_owner owner;
     if (cached)
-        return cached->foreign;
-    return es_archive_owner_of(a, key, &owner, NULL) == 0 && owner == ES_ARCHIVE_OF_OTHER_STORE;
+        return cached->owner == wanted;
+    return es_archive_owner_of(a, key, &owner, NULL) == 0 && owner == wanted;
+}
+
+bool es_archive_is_foreign(esdb_archive *a, const char *key) {
+    return is_known_as(a, key, ES_ARCHIVE_OF_OTHER_STORE);
+}
+
+bool es_archive_is_abandoned(esdb_archive *a, const char *key) {
+    return a->db->settings.restored && is_known_as(a, key, ES_ARCHIVE_OF_OTHER_HISTORY);
 }
 
 /* ---- changing ---- */

@@ -240,3 +240,13 @@ ranges_are_whole() {
     assert_equal "${lines[*]}" 'b4 b3 b2 b1 a0'
     esdb-verify -q
 }
+
+@test "a read with a limit does not pass over a lost archive whose versions an abandoned one has" {
+    go_on_in_former_directories 3
+    rm -r former0
+    run -0 esdb-read a --with-archive -n 1
+    run -9 esdb-read a --with-archive -n 2
+    assert_output --partial 'were archived, but are not in'
+    run -0 esdb-read a --with-archive --reverse -n 5
+    run -9 esdb-read a --with-archive --reverse -n 6
+}

@@ -129,7 +129,7 @@ replace_original() {
     run -5 esdb-archive verify -q
     run -9 esdb-read a --with-archive --id 2.1
     run -9 esdb-read a --with-archive --count
-    assert_output --partial cold/a/3-8.archive
+    assert_output --partial 'another history in a/3-8.archive'
     run -5 esdb-doctor -q
     assert_output --partial cold/a/3-8.archive
 }

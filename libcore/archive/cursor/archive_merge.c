@@ -28,9 +28,6 @@ struct run {
     struct es_time_trail earlier; /* what precedes the archive, if an event inherits from there */
     char *name;                   /* only if the events of its other history are left out; owned */
     struct es_archive_fork fork;
-    uint64_t fork_position; /* as the manifest alone tells it */
-    const struct es_archived_stream *stream;
-    struct es_version_range omitted; /* spans the wanted events of the other history so far; from > to: none */
 };
 
 struct es_archive_merge {
@@ -374,26 +371,11 @@ static int advance(struct es_archive_merge *m, struct run *r, struct esdb_error 
     return rc;
 }
 
-/* Events of another history are reported if no restore explains them, or if they stand where the store's own are missing. */
-static void judge_omitted(struct es_archive_merge *m, const struct run *r, struct es_version_range omitted) {
-    struct es_coverage own = {0};
-    omitted.from = MAX(omitted.from, r->stream->wanted.from);
-    omitted.to = MIN(omitted.to, r->stream->wanted.to);
-    if (omitted.from > omitted.to)
-        return;
-    es_archived_stream_cover_own(r->stream, omitted, r->fork_position, &own);
-    if (es_archive_fork_hides_loss(m->sieve.db, &r->fork, r->stream->name, omitted, &m->sieve.q, &own))
-        note_other_history(m, r->name);
-    es_coverage_release(&own);
-}
-
 static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, struct es_sifting *x,
                    enum es_archive_owner owner, struct esdb_error *err) {
     struct run *r = calloc(1, sizeof *r);
     if (!r)
         return es_fail(err, -ENOMEM, "archives");
-    r->stream = s;
-    r->omitted = (struct es_version_range){UINT64_MAX, 0};
     r->events = x->kept;
     x->kept = (struct es_spooled){0};
     if (owner == ES_ARCHIVE_OF_OTHER_HISTORY && m->sieve.q.flags & (ESDB_AS_SHOWN | ES_WITH_HIDDEN)) {
@@ -402,16 +384,10 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
             free_run(m, r);
             return found;
         }
-        r->fork_position = es_archive_fork_position(&r->fork);
         r->name = x->name;
         x->name = NULL;
         if (x->has_unremoved && r->fork.certain_end == 0)
             note_other_history(m, r->name);
-        /* The store's own events may pass a filter that the omitted ones fail. */
-        struct es_version_range later = {x->manifest.from, x->manifest.to};
-        later.from = es_archive_fork_own_from(m->sieve.db, &r->fork, s->name, later);
-        if (m->sieve.q.flags & ESDB_AS_SHOWN)
-            judge_omitted(m, r, later);
     }
     /* If an earlier archive cannot be read, that is reported, and the lines have no time. */
     const int looked = x->inherits_from_earlier ? look_back(m, s, x->manifest.from, &r->earlier, err) : 0;
@@ -489,8 +465,6 @@ static int pass_taken(struct es_archive_merge *m, struct esdb_error *err) {
     struct run *r = es_heap_top(&m->runs)->item;
     const int rc = advance(m, r, err);
     m->has_taken = false;
-    if (rc == ESDB_END)
-        judge_omitted(m, r, r->omitted);
     if (rc == 0)
         es_heap_change_top(&m->runs, es_rank(&m->sieve.q, r->head.position));
     else
@@ -529,9 +503,9 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
         return shared;
     if (!shared) {
         es_archive_fork_note_other(&r->fork, out);
-        if (r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
-            r->omitted =
-                (struct es_version_range){MIN(r->omitted.from, out->version), MAX(r->omitted.to, out->version)};
+        /* If a restore explains them, they matter only where the store's own are missing: es_archive_merge_is_whole(). */
+        if (r->fork.certain_end == 0 && r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
+            note_other_history(m, r->name);
     } else if (!m->has_position || out->position != m->position) {
         m->has_position = true;
         m->position = out->position;

@@ -26,7 +26,7 @@ void es_archive_merge_use_threads(struct es_archive_merge *m, unsigned threads, 
 int es_archive_merge_open_all(struct es_archive_merge *m, struct esdb_error *err);
 
 /* Implements es_select_source. ESDB_PAUSED: it has opened an archive instead. After an error, it continues without that archive.
- * ESDB_EHISTORY, once at the end: events of another history were left out. */
+ * ESDB_EHISTORY, once at the end: events of another history were left out, and no restore explains them. */
 int es_archive_merge_next(void *merge, struct esdb_event *out, enum es_verdict *verdict, struct esdb_error *err);
 
 /* Returns a position that none of the remaining events precedes in the order of reading. False: none remains. */

@@ -6,7 +6,6 @@
 
 #include "format/system_streams.h"
 #include "libcore/archive/archive_cluster.h"
-#include "libcore/archive/archive_fork.h"
 #include "libcore/base/each.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/link_stream.h"
@@ -68,29 +67,6 @@ static bool may_have_other_history(const struct es_archived_stream *s, uint64_t 
         es_archive_manifest_release(&m);
     }
     return found;
-}
-
-static void cover_if_forks_later(const struct es_listed_archive *a, const struct es_archive_manifest *m,
-                                 uint64_t position, struct es_coverage *c) {
-    esdb *db = a->location->db;
-    struct es_archive_fork fork;
-    if (es_archive_fork_find(db, m, &fork, NULL) == 0 && es_archive_fork_position(&fork) > position)
-        (void)es_archive_fork_cover(db, &fork, a->stream, (struct es_version_range){a->from, a->to}, c, NULL);
-}
-
-void es_archived_stream_cover_own(const struct es_archived_stream *s, struct es_version_range range,
-                                  uint64_t fork_position, struct es_coverage *c) {
-    for (const struct es_stream_archive *a = s->archives; a < s->archives + s->count; a++) {
-        struct es_archive_manifest m;
-        if (a->is_gone || a->listed.to < range.from || a->listed.from > range.to)
-            continue;
-        const int owner = peek(&a->listed, &m);
-        if (owner == ES_ARCHIVE_OWN)
-            es_coverage_put(c, s->hidden.origin, a->listed.from, a->listed.to);
-        else if (owner == ES_ARCHIVE_OF_OTHER_HISTORY)
-            cover_if_forks_later(&a->listed, &m, fork_position, c);
-        es_archive_manifest_release(&m);
-    }
 }
 
 static int by_last_version_descending(const void *a, const void *b) {

@@ -62,12 +62,6 @@ struct es_stream_archive *es_archived_stream_next(struct es_archived_stream *s,
 /* Returns the versions that can be within the positions and times of any query. */
 struct es_version_range es_archived_stream_range(const struct es_archived_stream *s, const struct esdb_query *q);
 
-/* Adds the versions of this history's archives that overlap a range, as their manifests tell. The read verifies them.
- * The shared part of another history's archive counts if its fork follows `fork_position`, so that no two vouch for each other. */
-struct es_coverage;
-void es_archived_stream_cover_own(const struct es_archived_stream *s, struct es_version_range range,
-                                  uint64_t fork_position, struct es_coverage *c);
-
 /* For an archive that has disappeared: lists again, and gives it the key that an erasure has made of it, or else sets is_gone. */
 int es_archived_stream_find_again(struct es_archived_stream *s, struct es_stream_archive *a, struct esdb_error *err);
 
