@@ -323,10 +323,17 @@ static void ignore_missing_default(struct cmd_scavenge_request *q) {
 }
 
 /* The configuration serves all stores of a machine, so it does not say that a restored one may change its original's archives.
- * Streams without a policy are then archived in the store. */
-static void ignore_inherited_default(esdb *db, struct cmd_scavenge_request *q) {
-    if (q->where && !cmd_was_given("archive") && es_archive_check_inherited(db, q->where, NULL) == ESDB_ECONFLICT)
-        q->where = NULL;
+ * Streams without a policy are then archived in the store. Returns an exit status. */
+static int ignore_inherited_default(esdb *db, struct cmd_scavenge_request *q) {
+    struct esdb_error err = {0};
+    if (!q->where || cmd_was_given("archive") || es_archive_check_configured(db, q->where, NULL) != ESDB_ECONFLICT)
+        return 0;
+    const char *directory = q->where;
+    q->where = NULL;
+    if (es_archive_check_inherited(db, directory, NULL) == ESDB_ECONFLICT) /* its policy is reported and recorded */
+        return 0;
+    q->inherited = directory;
+    return cmd_report(es_archive_note_configured(db, directory, &err), &err);
 }
 
 /* Returns an exit status. */
@@ -364,10 +371,11 @@ int main(int argc, char **argv) {
     if (status == 0) {
         take_time_from_leader(db, &q);
         archive_if_in_doubt(db, &q);
-        ignore_inherited_default(db, &q);
+        status = ignore_inherited_default(db, &q);
         if (q.erases && q.dry_run)
             ignore_missing_default(&q);
-        status = check_arguments(db, &q);
+        if (status == 0)
+            status = check_arguments(db, &q);
         if (status == 0 && cmd_has("upgrade"))
             status = upgrade(db);
         if (status == 0)

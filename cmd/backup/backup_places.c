@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "cmd/backup/backup_actions.h"
+#include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
+#include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/shell_word.h"
@@ -99,4 +101,19 @@ void cmd_backup_tell_archive_option(const char *backup, const char *archive) {
         cmd_message("the backup's archives go into the new store too; to keep them on another disk, restore with "
                     "--archive=DIR, where DIR is the directory that still has them, or a copy of %s",
                     folder);
+}
+
+void cmd_backup_tell_configured(const char *store) {
+    const char *configured = cmd_configured_archive();
+    struct esdb_error refusal = {0};
+    char path[PATH_MAX];
+    esdb *db;
+    if (!configured || !realpath(store, path) || esdb_open(path, ESDB_READ, &db, NULL) != 0)
+        return;
+    if (fmt_begins(configured, "exec:"))
+        cmd_message("scavenges and erasures of this store change the archives behind defaults.retention.archive; "
+                    "in a rehearsal, use a configuration without that setting");
+    else if (es_archive_check_configured(db, configured, &refusal) == ESDB_ECONFLICT)
+        cmd_message("%s", refusal.text);
+    esdb_close(db);
 }

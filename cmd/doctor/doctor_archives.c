@@ -136,7 +136,8 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
         cmd_doctor_report(d, (struct doctor_finding){DOCTOR_WARNING, .text = refusal.text});
     switch (p->state) {
     case ES_PLACE_CHECKED:
-        if (!is_inherited && !p->is_former) /* the original's newer archives belong there */
+        /* The original's newer archives belong in an inherited directory. */
+        if (!p->is_former && es_archive_check_configured(d->db, p->where, NULL) != ESDB_ECONFLICT)
             report_rivals(d, is_own ? NULL : p->where);
         return;
     case ES_PLACE_NOT_CHECKED:

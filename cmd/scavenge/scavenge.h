@@ -12,6 +12,7 @@ struct cmd_scavenge_request {
     bool archive, has_codec, allows_kept;
     struct esdb_codec codec; /* of --compress=CODEC */
     const char *where;       /* of archives; NULL: the default */
+    const char *inherited;   /* the configured directory, if a restored store leaves it alone; or NULL */
     const char *apply, *reason, *source;
     const char **ids; /* to be erased; owned */
     size_t id_count;

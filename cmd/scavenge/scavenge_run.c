@@ -7,9 +7,12 @@
 
 #include "cmd/scavenge/merge_reminder.h"
 #include "cmd/scavenge/scavenge.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
+#include "format/system_streams.h"
 #include "format/text/encoding.h"
 #include "libcore/archive/archive_inherited.h"
+#include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
@@ -79,6 +82,15 @@ static int print_plan(const esdb_plan *p, struct esdb_error *err) {
     return 0;
 }
 
+static void tell_if_configured(esdb *db, const char *place) {
+    struct esdb_error refusal = {0};
+    const char *configured = cmd_configured_archive();
+    char *path = configured && configured[0] == '/' ? es_resolve_path(configured) : NULL;
+    if (path && strcmp(path, place) == 0 && es_archive_check_configured(db, configured, &refusal) == ESDB_ECONFLICT)
+        cmd_message("%s", refusal.text);
+    free(path);
+}
+
 void cmd_show_unexamined(struct cmd_unexamined *u, const char *where) {
     struct esdb_error refusal = {0};
     u->count++;
@@ -95,6 +107,7 @@ void cmd_show_unexamined(struct cmd_unexamined *u, const char *where) {
     else
         cmd_message("not examined: archives in %s (--archive=%s)", where, ES_SHELL_WORD(where));
     free(now);
+    tell_if_configured(u->db, where);
     if (es_archive_may_leave(u->db, where))
         cmd_message("if the store from which this one was restored still uses them, leave them to it instead: "
                     "esdb-archive delete -S %s --lost --archive=%s",
@@ -270,11 +283,28 @@ static int catch_up(esdb *db, const struct cmd_scavenge_request *q, bool *is_cut
     return ES_EXIT_UNAVAILABLE;
 }
 
+/* Says nothing if policies decide for all streams of the plan. */
+static void tell_of_inherited(esdb *db, const char *directory, const esdb_plan *p) {
+    struct es_archive_policies all;
+    struct esdb_error refusal = {0};
+    size_t count;
+    const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
+    bool is_diverted = false;
+    (void)es_archive_policies_load(db, &all, NULL);
+    for (size_t i = 0; i < count && !is_diverted; i++)
+        is_diverted = !fmt_is_system(cuts[i].stream_id) && !es_archive_policy_of(&all, cuts[i].stream_id);
+    es_archive_policies_release(&all);
+    if (is_diverted && es_archive_check_configured(db, directory, &refusal) == ESDB_ECONFLICT)
+        cmd_message("archiving in the store: %s", refusal.text);
+}
+
 int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
     int rc = 0;
     es_warn_of_parked_copies(db, p);
+    if (q->inherited && !q->plan)
+        tell_of_inherited(db, q->inherited, p);
     if (q->plan || q->dry_run)
         es_needs_warn_of_plan(db, p, true);
     if (q->plan)

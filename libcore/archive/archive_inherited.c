@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "format/system_streams.h"
+#include "format/text/compare.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/each.h"
@@ -155,6 +157,95 @@ int es_archive_note_inherited(esdb *db, struct esdb_error *err) {
     es_archive_policies_release(&all);
     return rc;
 }
+
+/* ---- the configured directory ---- */
+
+/* False if in doubt. */
+static bool is_handed_over(esdb *db, const struct es_archive_policies *all, const char *directory) {
+    char *place = es_archive_canonical(directory), *own = es_archive_own_place(db);
+    bool is_own = place && own && strcmp(place, own) == 0;
+    for (ES_EACH(es_archive_policy, p, all->in_force))
+        is_own |= place && leads_to(p, place) && !es_archive_policy_is_inherited(db, p);
+    free(own);
+    free(place);
+    return is_own;
+}
+
+/* The advice must not replace a policy that the store has. */
+static const char *pattern_to_advise(const struct es_archive_policies *all) {
+    for (ES_EACH(es_archive_policy, p, all->in_force))
+        if (fmt_text_is(p->pattern, "*"))
+            return "STREAM";
+    return "'*'";
+}
+
+int es_archive_check_configured(esdb *db, const char *directory, struct esdb_error *err) {
+    struct es_archive_policies all;
+    int rc = es_archive_check_inherited(db, directory, err);
+    if (rc != 0 || !(db->settings.features_optional & ES_OPTION_INHERITS) || fmt_begins(directory, "exec:"))
+        return rc;
+    (void)es_archive_policies_load(db, &all, NULL);
+    if (!is_handed_over(db, &all, directory))
+        rc = es_fail(
+            err, ESDB_ECONFLICT,
+            "this store was restored, and does not change the configured directory, which its original may use; "
+            "if it replaces the original, run esdb-stream set -S %s --archive=%s %s",
+            ES_SHELL_WORD(db->path), ES_SHELL_WORD(directory), pattern_to_advise(&all));
+    es_archive_policies_release(&all);
+    return rc;
+}
+
+struct leaving {
+    esdb *db;
+    char hash[ES_PLACE_HASH_ROOM];
+    bool has_left;
+};
+
+static int note_if_left(void *context, const struct esdb_event *e) {
+    struct leaving *l = context;
+    struct esdb_text place;
+    if (!e->binary && fmt_text_is(e->event_type, ES_PLACE_LOST) && fmt_json_find(e->data, "place", &place) &&
+        fmt_json_string_equal(place, fmt_text(l->hash)))
+        l->has_left = !precedes_restore(l->db, e->position);
+    return 0;
+}
+
+static bool was_left_since_restore(esdb *db, const char *place) {
+    const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
+    struct leaving l = {.db = db};
+    es_place_hash(place, l.hash);
+    (void)es_each_event(db, &q, note_if_left, &l, NULL);
+    return l.has_left;
+}
+
+/* A restore gives its incarnation also to the frame that it cuts. The result is not 0, which would stand for a move. */
+static uint64_t position_before_restore(esdb *db) {
+    uint64_t end = db->settings.restored_position;
+    struct es_frame_at at;
+    if (end > 0 && es_frame_at(db, end - 1, &at, NULL) == 0 && at.frame.incarnation == db->settings.incarnation)
+        end = at.frame.first_position;
+    return end > 1 ? end - 1 : 1;
+}
+
+int es_archive_note_configured(esdb *db, const char *directory, struct esdb_error *err) {
+    struct es_archive_notes notes;
+    if (!(db->flags & ESDB_APPEND) || !(db->settings.features_optional & ES_OPTION_INHERITS))
+        return 0;
+    if (access(directory, F_OK) != 0) /* the first archive creates it */
+        return 0;
+    char *place = es_archive_canonical(directory);
+    if (!place)
+        return es_fail(err, -ENOMEM, "%s", directory);
+    int rc = es_archive_notes_load(db, &notes, err);
+    if (rc == 0 && !es_archive_place_find(&notes, place) && !was_left_since_restore(db, place) &&
+        may_have_archives(db, place))
+        rc = es_archive_append_move(db, place, position_before_restore(db), err);
+    es_archive_notes_release(&notes);
+    free(place);
+    return rc;
+}
+
+/* ---- leaving a location ---- */
 
 bool es_archive_may_leave(esdb *db, const char *where) {
     struct es_archive_notes notes;

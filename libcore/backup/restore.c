@@ -169,6 +169,7 @@ static int write_settings(struct restore *x) {
     if (!s->restored || x->end.position < s->restored_position) /* positions from there on are reused */
         s->restored_position = x->end.position;
     s->restored = true;
+    s->features_optional |= ES_OPTION_INHERITS;
     if (x->how.salvage)
         s->features_optional |= ES_OPTION_SALVAGED;
     es_take_features(x->from, s);

@@ -9,6 +9,7 @@
 #define ES_FEATURES_KNOWN (ES_FEATURE_PROOFS | ES_FEATURE_MERGED)
 #define ES_OPTION_UPGRADED UINT64_C(1) /* optional: compaction may add ES_FEATURE_MERGED */
 #define ES_OPTION_SALVAGED UINT64_C(2) /* optional: versions may be blank without a tombstone */
+#define ES_OPTION_INHERITS UINT64_C(4) /* optional: the configured directory of archives is inherited */
 
 struct es_settings {
     struct esdb_settings user;

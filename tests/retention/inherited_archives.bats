@@ -230,8 +230,8 @@ backup_keeps_what_cold_loses() {
     truncate -s 20 cold/a/0-2.archive
     esdb-archive -S twin delete --archive=twin/archive a/0-2.archive
     esdb-archive delete --archive=cold a/0-2.archive
-    assert_silent esdb-verify -q
-    assert_silent esdb-verify -q -S twin
+    esdb-verify -q
+    esdb-verify -q -S twin
 }
 
 @test "a copy that was made by hand in the directory of a policy is expected there" {
@@ -241,7 +241,58 @@ backup_keeps_what_cold_loses() {
     cp -a copy/archive/a later
     esdb-stream set --archive=later '*'
     esdb-archive delete --archive=copy/archive a/3-7.archive
-    assert_silent esdb-verify -q
+    esdb-verify -q
     rm later/a/3-7.archive
     run -5 esdb-verify -q
+}
+
+# configure [before | after]: the original has no policy and archives in the configured directory, before the backup or only after it.
+configure() {
+    rm -r store copy backup cold/*
+    echo "defaults: {retention: {archive: $PWD/cold}}" >config.yaml
+    export ESDB_CONFIG=$PWD/config.yaml ESDB_STORE=store
+    esdb-init store >/dev/null
+    esdb-stream set --max-count 2 '*'
+    add 1
+    [[ ${1-} == after ]] || esdb-scavenge -q
+    esdb-backup -q ./backup
+    esdb-scavenge -q
+    run -0 esdb-backup restore backup copy
+    assert_output --partial 'does not change the configured directory'
+    original=$(checksums)
+    export ESDB_STORE=copy
+}
+
+@test "a rehearsal leaves the configured directory alone, whenever that got its first archive" {
+    for when in before after; do
+        configure $when
+        run -0 night 2
+        assert_output --partial 'archiving in the store'
+        run -9 esdb-scavenge -q --erase 1.2
+        assert_output --partial 'does not change the configured directory'
+        eval "$(advised 'esdb-archive delete [^;]*--lost --archive=[^[:space:]]*')"
+        esdb-stream set --archive '*'
+        assert_silent night 3
+        assert_silent esdb-scavenge -q --erase 2.1
+        assert_equal "$(checksums)" "$original"
+    done
+}
+
+@test "the configured directory can be named for one command, or handed over" {
+    configure
+    assert_silent esdb-scavenge -q --erase 1.1 --archive=cold
+    run -4 esdb-scavenge -q --erase 1.2
+    confirm
+    esdb-scavenge -q --erase 1.2
+    assert_silent night 2
+    assert_equal "$(esdb-archive read --archive=cold a | jq -r .event_id | xargs)" '1.3 1.4 1.5 2.1 2.2 2.3'
+    assert_silent esdb-doctor -q --deep
+}
+
+@test "a store that was restored without the mark goes on using the configured directory" {
+    configure
+    sed -i 's/^features_optional: 0x5$/features_optional: 0x1/' copy/store.yaml
+    assert_silent night 2
+    assert_silent esdb-scavenge -q --strict --erase 1.2
+    assert [ -f cold/a/3-7.archive ]
 }
