@@ -7,6 +7,7 @@
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_plan.h"
+#include "libcore/archive/cursor/archive_read.h"
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/one_event.h"
@@ -116,8 +117,9 @@ static bool fails_readers(esdb_archive *a, const struct es_archive_entry *entry)
     int rc = esdb_archive_cursor_open(a, &q, &c, NULL);
     while (rc == 0)
         rc = esdb_archive_cursor_next(c, &e, NULL);
+    const bool hides_loss = rc == ESDB_EINCOMPLETE || (rc == ESDB_END && es_archive_cursor_is_whole(c, NULL) == 1);
     esdb_archive_cursor_close(c);
-    return rc == ESDB_EHISTORY;
+    return rc == ESDB_EHISTORY || hides_loss;
 }
 
 int es_archive_check_rivals(esdb_archive *a, bool opens_all, struct esdb_error *err) {
