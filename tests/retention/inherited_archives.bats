@@ -282,6 +282,7 @@ configure() {
     configure
     assert_silent esdb-scavenge -q --erase 1.1 --archive=cold
     run -4 esdb-scavenge -q --erase 1.2
+    output=$(grep "replaces the original" <<<"$output")
     confirm
     esdb-scavenge -q --erase 1.2
     assert_silent night 2
