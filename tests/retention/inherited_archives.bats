@@ -132,6 +132,8 @@ replace_original() {
     assert_output --partial 'another history in a/3-8.archive'
     run -5 esdb-doctor -q
     assert_output --partial cold/a/3-8.archive
+    run -9 esdb-scavenge -q --erase-selected --type T a
+    assert_output --partial cold/a/3-8.archive
 }
 
 @test "the doctor does not advise moving an archive of the lost history that is the only copy of earlier events" {

@@ -15,6 +15,7 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/stream/origin.h"
 
@@ -485,6 +486,19 @@ static enum es_verdict confirm(struct es_archive_merge *m, const struct run *r, 
     return es_filter_confirm(m->filter, head->verdict, e);
 }
 
+/* If a restore explains an omitted event, it matters only where the store's own is missing. A reader checks its whole range for
+ * that at the end, but the search of an erasure does not. */
+static bool is_worth_reporting(const struct es_archive_merge *m, const struct run *r,
+                               const struct esdb_event *omitted) {
+    struct esdb_query q = es_stream_query(&omitted->stream_id, ESDB_WITH_SYSTEM);
+    if (r->fork.certain_end == 0)
+        return true;
+    if (m->sieve.q.flags & ESDB_AS_SHOWN || m->other_history.code != 0)
+        return false;
+    q.from_version = q.to_version = omitted->version;
+    return es_archive_catalog_is_whole(m->location, &m->catalog, &q, NULL, NULL, NULL) != 0;
+}
+
 /* Takes the event of the first run. Archives may overlap, so it can be the same as the one before. */
 static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum es_verdict *verdict,
                       struct esdb_error *err) {
@@ -503,8 +517,7 @@ static int take_first(struct es_archive_merge *m, struct esdb_event *out, enum e
         return shared;
     if (!shared) {
         es_archive_fork_note_other(&r->fork, out);
-        /* If a restore explains them, they matter only where the store's own are missing: es_archive_merge_is_whole(). */
-        if (r->fork.certain_end == 0 && r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED)
+        if (r->head.verdict != ES_VERDICT_NO && r->head.verdict != ES_VERDICT_UNTIMED && is_worth_reporting(m, r, out))
             note_other_history(m, r->name);
     } else if (!m->has_position || out->position != m->position) {
         m->has_position = true;
