@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "libcore/archive/archive_set.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
@@ -50,24 +51,30 @@ static int search_archived_stream(struct search *s, esdb_archive *a, struct esdb
     return rc < 0 ? rc : 0;
 }
 
-static int search_archives(struct search *s, struct esdb_error *err) {
+static int search_location(void *context, esdb_archive *a, struct esdb_error *err) {
+    struct search *s = context;
     struct es_archive_entry *list = NULL;
     struct esdb_text searched = FMT_TEXT("");
     size_t count = 0;
-    esdb_archive *own = NULL;
-    int rc = esdb_archive_open(s->db, NULL, ESDB_READ, &own, err);
-    if (rc == 0)
-        rc = es_archive_entries(own, NULL, &list, &count, err);
+    int rc = s->has_found ? 0 : es_archive_entries(a, NULL, &list, &count, err);
     for (size_t i = 0; rc == 0 && !s->has_found && i < count; i++) {
         const struct esdb_text stream = ES_ARCHIVE_STREAM(&list[i]);
         const bool may_have_one = fmt_is_link_stream(stream) || wants_any(s, stream, list[i].from, list[i].to);
         if (!may_have_one || fmt_text_equal(stream, searched))
             continue;
-        rc = search_archived_stream(s, own, stream, err);
+        rc = search_archived_stream(s, a, stream, err);
         searched = stream;
     }
     free(list);
-    esdb_archive_close(own);
+    return rc;
+}
+
+static int search_archives(struct search *s, struct esdb_error *err) {
+    esdb_archive *all = NULL;
+    int rc = es_archive_open_set(s->db, NULL, ES_HIDE_COMMANDS, &all, err);
+    if (rc == 0)
+        rc = es_archive_each_member(all, ES_LOCATION_FORMER, search_location, s, err);
+    esdb_archive_close(all);
     return rc;
 }
 

@@ -131,6 +131,15 @@ follow_advice() {
     run ! cmp -s disk/a/3-5.archive bk/archive/a/3-5.archive
 }
 
+@test "a restore warns if an event that was erased since the backup is back in the directory" {
+    esdb-scavenge -q --erase e1
+    run -0 esdb-backup restore -q --archive=cold bk new
+    refute_output --partial 'is back'
+    cp -a bk/archive disk
+    run -0 esdb-backup restore -q --archive=disk bk other
+    assert_output --partial 'is back in other'
+}
+
 @test "an archive that has already lost its erased event is left out" {
     esdb-scavenge -q --erase e4
     esdb-backup -q bk
