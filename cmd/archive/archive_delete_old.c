@@ -112,6 +112,7 @@ static void expire_in(struct run *run, const char *directory, bool is_needed, st
     *x = (struct es_expiry){.before_us = run->before_us,
                             .may_be_empty = !is_needed,
                             .follows_policies = directory && !run->r->archive,
+                            .is_named = run->r->archive != NULL,
                             .on_unread = report_unread,
                             .context = &run->status};
     int rc = open_location(run, directory, is_needed ? ES_ARCHIVE_LONG_WAIT_MS : 0, &x->location, &err);

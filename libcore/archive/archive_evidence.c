@@ -179,6 +179,11 @@ static int expect_copies(esdb *writer, const struct es_archive_rules *rules, con
     return rc == ESDB_END ? es_archive_append_move(writer, where, 0, err) : rc;
 }
 
+static bool is_destination(const struct es_archive_rules *rules, const char *where) {
+    const struct es_archive_place *place = es_archive_place_find(&rules->notes, where);
+    return place && place->since == 0;
+}
+
 int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_rules *rules,
                                  esdb *writer, struct esdb_error *err) {
     struct es_locations list;
@@ -188,12 +193,14 @@ int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, c
     for (ES_EACH(es_location, l, list.all)) {
         if (rc != 0 || l->kind == ES_LOCATION_OWN || l->kind == ES_LOCATION_COMMAND)
             continue;
+        if (!writer && !is_destination(rules, l->where))
+            continue;
         struct es_evidence here = {0};
         es_buffer_add_text(&here.wanted.ranges, es_buffer_text(&v->wanted.ranges));
         rc = gather_in(&here, a->db, l->where, a->where, NULL, err);
         if (rc == 0 && here.verified.ranges.len > 0) {
             es_buffer_add_text(&v->verified.ranges, es_buffer_text(&here.verified.ranges));
-            rc = expect_copies(writer, rules, l->where, &here.verified, err);
+            rc = writer ? expect_copies(writer, rules, l->where, &here.verified, err) : 0;
         }
         es_evidence_release(&here);
     }

@@ -31,7 +31,8 @@ int es_evidence_gather_elsewhere(struct es_evidence *v, esdb *db, const char *ex
                                  struct esdb_error *err);
 
 /* The same before archives are deleted from the store's own folder. A directory that has a copy which the store would not look for
- * there is recorded through `writer` as the destination of a move. Does nothing unless `a` is that folder, and not of a cluster. */
+ * there is recorded through `writer` as the destination of a move. Without a writer, only those count that are such destinations
+ * already. Does nothing unless `a` is that folder, and not of a cluster. */
 int es_evidence_gather_moved_out(struct es_evidence *v, const esdb_archive *a, const struct es_archive_rules *rules,
                                  esdb *writer, struct esdb_error *err);
 

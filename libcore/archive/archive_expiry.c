@@ -259,7 +259,7 @@ static int record(const struct es_expiry *x, bool is_copied, struct esdb_error *
     for (ES_EACH(es_old_archive, old, x->old))
         es_evidence_want(&moved, db, old->entry);
     if (rc == 0)
-        rc = es_evidence_gather_moved_out(&moved, x->location, &x->rules, db, err);
+        rc = es_evidence_gather_moved_out(&moved, x->location, &x->rules, x->is_named ? db : NULL, err);
     for (ES_EACH(es_old_archive, old, x->old)) {
         const struct es_archive_deletion d = deletion_of(x, old, is_copied);
         if (rc != 0 || !es_coverage_lacks(&remaining.verified, &x->rules, old->entry) ||

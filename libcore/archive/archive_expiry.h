@@ -20,6 +20,7 @@ struct es_expiry {
     uint64_t before_us;
     bool may_be_empty;     /* other locations have the archives, so this one is not suspected of having lost them */
     bool follows_policies; /* only the streams whose policy names this location expire */
+    bool is_named;         /* by the user, who may mean only this copy of the events */
     void (*on_unread)(void *context, const char *key, const struct esdb_error *why); /* such an archive is kept */
     void *context;
 

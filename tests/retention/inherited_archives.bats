@@ -225,6 +225,14 @@ backup_keeps_what_cold_loses() {
     backup_keeps_what_cold_loses
 }
 
+@test "an expiry that names no location gives the events up, although a former directory has a copy" {
+    restore_with_spares
+    esdb-stream set --archive '*'
+    assert_silent esdb-archive delete -q --strict --before 2200-01-01 a
+    rm -r cold
+    assert_silent esdb-backup -q --strict --with-archive ./whole
+}
+
 @test "deleting the last copy is recorded, and so is deleting one whose twin is damaged" {
     restore_with_spares
     cp -a copy twin
