@@ -1,5 +1,6 @@
 /* doctor_erasures.c: whether erased events are gone from all places. */
 #include "cmd/doctor/doctor.h"
+#include "cmd/select/archive_option.h"
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/retention/unfinished_erasures.h"
@@ -28,10 +29,16 @@ static bool is_named(const struct doctor *d, const char *where) {
     return false;
 }
 
+static bool is_inherited_setting(const struct doctor *d, const char *where) {
+    const char *configured = cmd_configured_archive();
+    return configured && strcmp(cmd_doctor_absolute(configured), where) == 0 &&
+           es_archive_check_configured(d->db, where, NULL) == ESDB_ECONFLICT;
+}
+
 static void keep_named(void *context, enum es_unfinished_kind kind, const char *where) {
     struct search *s = context;
     (void)kind;
-    if (!s->named_place && is_named(s->d, where))
+    if (!s->named_place && is_named(s->d, where) && !is_inherited_setting(s->d, where))
         s->named_place = cmd_doctor_text("%s", where);
 }
 
@@ -74,6 +81,9 @@ static struct doctor_finding left_over_finding(const char *where, const char *ke
 static void report_place(const struct search *s, const char *where, struct doctor_finding f) {
     if (es_archive_check_inherited(s->d->db, where, NULL) == ESDB_ECONFLICT) {
         f.advice = "First tell this store whether it replaces its original, as the check \"archives\" explains.";
+        f.command = NULL;
+    } else if (is_inherited_setting(s->d, where)) {
+        f.advice = "This store was restored, and its original may use that directory. esdb-scavenge says how to go on.";
         f.command = NULL;
     } else if (s->left_over) {
         f = left_over_finding(where, s->left_over);
@@ -153,7 +163,7 @@ void cmd_doctor_erasures(struct doctor *d) {
     if (rc != 0)
         cmd_doctor_failed(d, rc, &err);
     for (size_t i = 0; i < d->audit.place_count && d->findings == 0; i++) /* where the log calls them finished */
-        if (d->audit.places[i])
+        if (d->audit.places[i] && !is_inherited_setting(d, cmd_doctor_absolute(d->audit.places[i])))
             search_place(&s, cmd_doctor_absolute(d->audit.places[i]));
     if (s.unread > 0)
         cmd_doctor_note(

@@ -292,7 +292,8 @@ static void tell_of_inherited(esdb *db, const char *directory, const esdb_plan *
     bool is_diverted = false;
     (void)es_archive_policies_load(db, &all, NULL);
     for (size_t i = 0; i < count && !is_diverted; i++)
-        is_diverted = !fmt_is_system(cuts[i].stream_id) && !es_archive_policy_of(&all, cuts[i].stream_id);
+        is_diverted = (!fmt_is_system(cuts[i].stream_id) || fmt_is_link_stream(cuts[i].stream_id)) &&
+                      !es_archive_policy_of(&all, cuts[i].stream_id);
     es_archive_policies_release(&all);
     if (is_diverted && es_archive_check_configured(db, directory, &refusal) == ESDB_ECONFLICT)
         cmd_message("archiving in the store: %s", refusal.text);

@@ -6,6 +6,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
+#include "format/text/json_path.h"
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/archive/locations/recorded_places.h"
 #include "libcore/base/each.h"
@@ -56,13 +57,38 @@ static int add_recorded(esdb *db, struct es_locations *list, struct esdb_error *
     return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
 }
 
+struct leaving {
+    char hash[ES_PLACE_HASH_ROOM];
+    bool has_left;
+};
+
+static int note_if_left(void *context, const struct esdb_event *e) {
+    struct leaving *l = context;
+    struct esdb_text place;
+    l->has_left = !e->binary && fmt_text_is(e->event_type, ES_PLACE_LOST) && fmt_json_find(e->data, "place", &place) &&
+                  fmt_json_string_equal(place, fmt_text(l->hash));
+    return l->has_left ? ESDB_END : 0;
+}
+
+/* The erasures of a restored store no longer reach a configured directory that it has left to its original, so nor do its reads. */
+static bool is_left_to_original(esdb *db, const char *configured) {
+    struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
+    struct leaving l = {0};
+    if (!(db->settings.features_optional & ES_OPTION_INHERITS) || fmt_begins(configured, "exec:"))
+        return false;
+    q.from_position = db->settings.restored_position;
+    es_place_hash(configured, l.hash);
+    (void)es_each_event(db, &q, note_if_left, &l, NULL);
+    return l.has_left;
+}
+
 int es_locations_load(esdb *db, const char *configured, struct es_locations *out, struct esdb_error *err) {
     char own[PATH_MAX];
     *out = (struct es_locations){0};
     snprintf(own, sizeof own, "%s/" ES_ARCHIVE_FOLDER, db->path);
     add(out, own, ES_LOCATION_OWN);
     const int of_policies = add_policies(db, out, err);
-    if (configured)
+    if (configured && !is_left_to_original(db, configured))
         add(out, configured, ES_LOCATION_CONFIGURED);
     const int of_records = add_recorded(db, out, err);
     if (out->all.failed)
