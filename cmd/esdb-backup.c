@@ -223,7 +223,7 @@ static int restore(struct request *q, const char *target) {
         (how.archive || es_backup_has_outside_archives(q->backup.where)))
         cmd_backup_tell_last_step(target, how.archive);
     if (status == 0 && (!q->quiet || es_is_watched()))
-        cmd_backup_tell_configured(target);
+        cmd_backup_tell_configured(target, how.archive);
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
     if (status == 0)

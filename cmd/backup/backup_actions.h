@@ -46,8 +46,8 @@ void cmd_backup_tell_last_step(const char *store, const char *archive);
 /* After a restore has filled the disk: says how the backup's archives can stay outside the store. */
 void cmd_backup_tell_archive_option(const char *backup, const char *archive);
 
-/* After a restore: says how the new store treats the location of defaults.retention.archive. */
-void cmd_backup_tell_configured(const char *store);
+/* After a restore: says how the new store treats the location of defaults.retention.archive. `archive` is as above. */
+void cmd_backup_tell_configured(const char *store, const char *archive);
 
 /* Like cmd_report(), and points to --salvage after damage. */
 int cmd_backup_report(int rc, const struct esdb_error *err);

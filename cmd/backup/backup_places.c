@@ -79,7 +79,9 @@ void cmd_backup_tell_last_step(const char *store, const char *archive) {
     snprintf(own, sizeof own, "%s/archive", path);
     const bool uses_outside = archive && realpath(archive, outside) && is_recorded(db, outside);
     if (uses_outside)
-        cmd_message("the store reads archives in %s, so keep that directory", outside);
+        cmd_message(
+            "the store reads archives in %s, so keep that directory, and back up with --with-archive from now on",
+            outside);
     advise_relocation(db, path, uses_outside ? outside : own);
     advise_policies(db, path, uses_outside ? outside : NULL);
     if (uses_outside && !es_archive_is_by_policy(db, outside))
@@ -103,16 +105,22 @@ void cmd_backup_tell_archive_option(const char *backup, const char *archive) {
                     folder);
 }
 
-void cmd_backup_tell_configured(const char *store) {
+void cmd_backup_tell_configured(const char *store, const char *archive) {
     const char *configured = cmd_configured_archive();
     struct esdb_error refusal = {0};
-    char path[PATH_MAX];
+    char path[PATH_MAX], outside[PATH_MAX], resolved[PATH_MAX];
     esdb *db;
     if (!configured || !realpath(store, path) || esdb_open(path, ESDB_READ, &db, NULL) != 0)
         return;
+    const bool uses_another = archive && realpath(archive, outside) && is_recorded(db, outside) &&
+                              !(realpath(configured, resolved) && strcmp(resolved, outside) == 0);
     if (fmt_begins(configured, "exec:"))
         cmd_message("scavenges and erasures of this store change the archives behind defaults.retention.archive; "
                     "in a rehearsal, use a configuration without that setting");
+    else if (uses_another)
+        cmd_message("defaults.retention.archive names %s; if the store replaces the original and is to archive in %s "
+                    "instead, change that setting, and run: esdb-stream set -S %s --archive=%s '*'",
+                    configured, outside, ES_SHELL_WORD(path), ES_SHELL_WORD(outside));
     else if (es_archive_check_configured(db, configured, &refusal) == ESDB_ECONFLICT)
         cmd_message("%s", refusal.text);
     esdb_close(db);

@@ -406,6 +406,11 @@ static int sum_up_losses(const struct restore *x, const char *target) {
                        (unsigned long long)x->lost_records, x->lost_records == 1 ? "" : "s");
     if (x->how.checks_past && x->tombstones.losses > 0)
         return es_fail(x->err, ESDB_EINCOMPLETE, "--to: restored without some events: they have since been removed");
+    if (x->tombstones.lacks_archives && !x->how.salvage && x->how.archive)
+        return es_fail(
+            x->err, ESDB_EINCOMPLETE,
+            "%s: restored from a backup that lacks some archived events; esdb-verify shows whether %s has them", target,
+            x->how.archive);
     if (x->tombstones.lacks_archives && !x->how.salvage)
         return es_fail(x->err, ESDB_EINCOMPLETE, "%s: restored without some archived events", target);
     return 0;

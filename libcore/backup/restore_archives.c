@@ -433,7 +433,7 @@ static int report_missing(struct es_restored_archives *x) {
 static int record_directory(struct es_restored_archives *x, struct esdb_error *err) {
     const int rc = es_omitted_record(&x->omitted, err);
     if (rc == 0)
-        es_notice("--archive: no archive was left out, because %s has none that the store can use unchanged",
+        es_notice("--archive: no archive was left out, because %s has no usable copy of one that the backup has",
                   x->omitted.directory->where);
     return MIN(rc, 0);
 }

@@ -37,8 +37,8 @@ state_of() {
 
 # follow_advice WORDS: runs the commands that the restore has advised after these words.
 follow_advice() {
-    grep -q "$1, run: " advice
-    sed -n "s/.*$1, run: //p" advice | bash -e
+    grep -q -E "$1,? run: " advice
+    sed -n -E "s/.*$1,? run: //p" advice | bash -e
 }
 
 @test "archives stay in a directory that has survived, which is only read until it is handed over" {
@@ -76,6 +76,17 @@ follow_advice() {
     esdb-backup -q --strict -S ./new --with-archive again
     esdb-scavenge -q -S ./new --erase e7
     assert_events e{0..6} e8 e9
+}
+
+@test "the advice hands a new disk over in place of the configured directory, and names the option for backups" {
+    echo "defaults: {retention: {archive: $PWD/cold}}" >config.yaml
+    rm -r cold
+    cp -a bk/archive disk
+    ESDB_CONFIG=$PWD/config.yaml esdb-backup restore --archive=disk bk new 2>advice
+    assert_file_contains advice 'back up with --with-archive'
+    follow_advice 'is lost'
+    follow_advice 'change that setting, and'
+    assert_silent esdb-scavenge -q -S ./new --erase e1
 }
 
 @test "an archive goes into the store if the directory's file is missing, or differs in one byte" {
