@@ -73,6 +73,7 @@ class PutBack(Step):
             Mount(self.number).apply(world)
             world.replace_store('copy', copy)
             world.store = copy.history.copy()
+            world.update_configuration()
             world.has_unmarked_fork = True
 
 
@@ -87,7 +88,8 @@ def use_restored(world: World, past: History, source: Saved, owed: set[Event]) -
     world.replace_store('new', source)
     store = world.store = past.copy()
     store.ancestors.add(store.incarnation)
-    store.incarnation = world.step
+    store.incarnation, store.outside = world.step, f'far/{world.step}-0'
+    world.update_configuration()
     log = read_log(world)
     optional = [e for e, span in past.removed.items() if not past.is_erased(e) and had_happened(span, past.end) is not Answer.YES]
     compare(world, 'a restored log', log.events, owed, optional)
@@ -122,6 +124,15 @@ def check_report(world: World, result: Result, losses: Losses) -> None:
         world.complain('a restore that lacks events exits with status 0', f'{sorted(losses.removed)}, {result}')
     if result.status == 9 and not losses.possible:
         world.complain('a restore that lacks nothing exits with status 9', result)
+
+
+def check_tells_of_erased(world: World, result: Result, past: History) -> None:
+    """A restore warns if it brings back what the original has erased since."""
+    erased = {e.name for e in past.readable()} & world.store.erased.keys()
+    if erased and (back := erased & secrets_in(world, 'new')):
+        world.counts['restores that bring erased events back'] += 1
+        if 'is back' not in result.err:
+            world.complain('a restore silently brings back an erased event', f'{sorted(back)}, {result}')
 
 
 def check_restored(world: World) -> None:
@@ -168,6 +179,8 @@ class Restore(Step):
             common = {e.name for e in set(past.events) & set(newer.events)}
             past.erased = {name: later for name in common & newer.erased.keys()} | past.erased
             past.unfinished = {name: later for name in common & newer.unfinished.keys() - past.erased.keys()} | past.unfinished
+        if not takes_erasures and world.store.continues(source.history):
+            check_tells_of_erased(world, result, past)
         losses = use_restored(world, past, source, set(past.visible()))
         if self.to == 'time' and 'archives may show some later ones' in result.err:  # a restore cannot cut those outside the store
             world.store.spare |= {e for e, place in state.archived.items() if place != OWN and end <= e.position < world.store.end}
@@ -240,6 +253,6 @@ class Salvage(Step):
         past.lost.add(victim)
         use_restored(world, past, source, set(past.visible()))
         # The new log has other checksums, so it needs new targets and cursor files.
-        world.shell('rm -rf b0 b1 whole continuous copy cursor')
-        world.saved, world.sent, world.cursor = {}, [], None
+        world.shell('rm -rf b0 b1 whole whole.kept-* continuous copy cursor')
+        world.saved, world.sent, world.cursor, world.complete_backup = {}, [], None, None
         check_restored(world)

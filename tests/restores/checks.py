@@ -130,6 +130,21 @@ def secrets_in(world: World, directory: str, suffix: str = '') -> set[str]:
     return {name.decode() for content in contents for name in SECRET.findall(content)}
 
 
+def identities(world: World, *directories: str) -> dict[str, tuple[int, int, int]]:
+    """What shows whether a file was created, replaced, written or removed."""
+    paths = (os.path.join(folder, name) for directory in directories for folder, _, files in os.walk(world.at(directory)) for name in files)
+    return {path: ((status := os.stat(path)).st_ino, status.st_size, status.st_mtime_ns) for path in paths}
+
+
+def check_unchanged(world: World, kind: str, before: dict[str, tuple[int, int, int]], *directories: str) -> None:
+    if different := before.items() ^ identities(world, *directories).items():
+        raise world.diverged(kind, sorted({path for path, _ in different}))
+
+
+def keys_in(world: World, place: str) -> set[str]:
+    return set(glob.glob('*/*.archive', root_dir=world.at(place)))
+
+
 def check_files(world: World, directory: str, history: History, after: str) -> None:
     """No file holds an erased event, or one that is not of this history."""
     found = secrets_in(world, directory)

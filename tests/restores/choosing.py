@@ -7,14 +7,16 @@ from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
 from model import COPIES, STREAMS
-from places import ChangeDirectory, Expire, ExpireDirectory, MislayArchive, Relocate
-from steps import Append, Erase, Inspect, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
-from with_archive import BackupWithArchive
+from places import ChangeDirectory, DeleteSpareCopy, Expire, ExpireDirectory, MislayArchive, Relocate
+from steps import Append, Configure, Erase, Inspect, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
+from surviving_disk import COMMANDS, Rehearse, Replace
+from with_archive import BackupBeforeCompaction, BackupWithArchive
 
 WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'backup': 5, 'send': 3, 'copy': 2, 'put back': 1.5, 'tail': 4,
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
            'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5, 'outlive directory': 1.5,
-           'backup with archive': 3, 'change between backups': 2}
+           'backup with archive': 3, 'change between backups': 2, 'rehearse': 2.5, 'replace': 1.5, 'delete spare copy': 1,
+           'backup before compaction': 1}
 
 
 class Chooser:
@@ -25,6 +27,7 @@ class Chooser:
                                             ['outside']))
         self.paddings = self.random.choice(([0, 0, 0, 33000], [0, 9000, 33000], [0, 33000, 33000]))
         self.uses_policies = self.random.random() < 0.6
+        self.is_configured = self.random.random() < (0.2 if self.uses_policies else 0.6)
         self.number = 0
         self.names = ['']
 
@@ -42,12 +45,14 @@ class Chooser:
     def scavenge(self, stream: str = '', archive: str | None = None) -> Step:
         choice = self.random.choice
         stream = stream or choice(STREAMS * 2 + (COPIES,))
-        if self.uses_policies and stream != COPIES and self.random.random() < 0.9:
+        if (self.is_configured or (self.uses_policies and stream != COPIES)) and self.random.random() < 0.9:
             archive = ''
         return Scavenge(self.next(), stream, choice((0, 1, 1, 2)),
                         choice(self.archives) if archive is None else archive, self.random.random() < 0.9)
 
     def first_steps(self) -> Iterator[Step]:
+        if self.is_configured:
+            yield Configure(self.next())
         if self.uses_policies:
             for stream in STREAMS:
                 yield SetArchive(self.next(), stream, self.random.choice([a for a in self.archives if a] + ['outside']))
@@ -71,6 +76,25 @@ class Chooser:
             case 'relocate': yield Relocate(self.next(), self.random.randrange(1000))
             case 'expire': yield Expire(self.next(), self.random.randrange(1000))
         yield from (self.backup_with_archive(), self.backup_with_archive(False))
+
+    def archive_and_back_up(self) -> Iterator[Step]:
+        stream = self.random.choice(STREAMS)
+        yield from (self.append(stream), self.scavenge(stream, 'outside'), self.backup_with_archive(False))
+
+    def rehearse(self) -> Iterator[Step]:
+        """The original may archive and erase between the backup and the rehearsal."""
+        choice = self.random.choice
+        yield from self.archive_and_back_up()
+        for _ in range(choice((0, 0, 1, 2))):
+            yield choice((self.scavenge, self.erase))()
+        yield Rehearse(self.next(), choice(('', 'surviving', 'surviving', 'new')), choice(('', '', 'position')), self.number - choice((1, 4, 15)),
+                       tuple(self.random.sample(range(len(COMMANDS)), 4)), choice((False, True)), self.random.randrange(1000))
+
+    def replace(self) -> Iterator[Step]:
+        """The backups of the replacement must keep their copy of an archive that is lost later."""
+        yield from self.archive_and_back_up()
+        yield Replace(self.next(), self.random.random() < 0.6, self.random.randrange(1000))
+        yield from (self.backup_with_archive(False), BackupWithArchive(self.next(), 'loss', self.random.randrange(1000)))
 
     def restore(self) -> Iterator[Step]:
         choice = self.random.choice
@@ -156,6 +180,10 @@ class Chooser:
             case 'backup': yield self.backup()
             case 'backup with archive': yield self.backup_with_archive()
             case 'change between backups': yield from self.change_between_backups()
+            case 'rehearse': yield from self.rehearse()
+            case 'replace': yield from self.replace()
+            case 'delete spare copy': yield DeleteSpareCopy(self.next(), self.random.randrange(1000), self.random.random() < 0.7)
+            case 'backup before compaction': yield BackupBeforeCompaction(self.next(), self.name())
             case 'send': yield Send(self.next())
             case 'copy': yield Copy(self.next())
             case 'put back': yield PutBack(self.next())

@@ -65,27 +65,23 @@ class History:
     lost: set[Event] = dataclasses.field(default_factory=set)  # in a salvage; an archive that passes them gives them up
     left_out: set[Event] = dataclasses.field(default_factory=set)  # erased; a restore has kept the record that calls them archived
     expiry_end: int = 0  # the position after the newest list of expired archives; compaction removes the older lists
-    disk: int = 0  # the step that chose the present place outside the store
+    outside: str = 'far/0-0'  # where to archive outside the store; two histories would compete for keys, so each has its own
     ancestors: set[int] = dataclasses.field(default_factory=set)  # the incarnations from which this one was restored
     link_may_be_stuck: bool = False
     incarnation: int = 0  # the step that restored the store
 
     def copy(self) -> History:
-        members = {name: value if isinstance(value, int) else value.copy() for name, value in vars(self).items()}
+        members = {name: value if isinstance(value, (int, str)) else value.copy() for name, value in vars(self).items()}
         return History(**members)
 
     @property
     def end(self) -> int:
         return self.spans[-1].end if self.spans else 0
 
-    @property
-    def outside(self) -> str:
-        """Where to archive outside the store. Two histories would compete for the same keys, so each has its own place."""
-        return f'far/{self.incarnation}-{self.disk}'
-
     def rename_place(self, old: str, new: str) -> None:
         def renamed(place: str) -> str:
             return new if place == old else place
+        self.outside = renamed(self.outside)
         self.archived = {e: renamed(place) for e, place in self.archived.items()}
         self.places = [renamed(place) for place in self.places]
         self.shared_places = {renamed(place) for place in self.shared_places}

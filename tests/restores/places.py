@@ -9,7 +9,7 @@ import os
 import shlex
 import urllib.parse
 
-from checks import check_all_places, names, read_log
+from checks import check_all_places, keys_in, names, read_log
 from model import OWN, Event, History, Span
 from steps import Step, give_up, place_by_policy, run_scavenge
 from world import World
@@ -24,7 +24,8 @@ class ChangeDirectory(Step):
 
     def apply(self, world: World) -> None:
         if not world.is_away:
-            world.store.disk = self.number
+            world.store.outside = f'far/{world.store.incarnation}-{self.number}'
+            world.update_configuration()
             for stream in world.store.places_by_policy():
                 place_by_policy(world, stream)
 
@@ -49,11 +50,10 @@ class Relocate(Step):
         if not places or world.is_away or store.unfinished:
             return
         old, new = places[self.choice % len(places)], f'far/{store.incarnation}-{self.number}'
-        if old == store.outside:
-            store.disk = self.number
         world.shell(f'mv {old} {new}')
         store.rename_place(old, new)
         relocate(world, old, new, 0)
+        world.update_configuration()
         if store.erased or store.incarnation:
             world.require(run_scavenge(world, f'--archive={new}'), 'after a relocation, a scavenge', 0, *[9] * bool(store.shared_places))
             world.note_end(read_log(world).end)
@@ -116,6 +116,17 @@ def archive_of(world: World, event: Event) -> str:
     raise world.diverged('an archived event has no file in its place', names([event]))
 
 
+def check_loss_is_noticed(world: World, path: str) -> None:
+    for check, statuses in CHECKS.items():
+        world.require(world.ask(*check.split()), f'while no archive is lost, {check}', *statuses)
+    os.rename(world.at(path), world.at('mislaid'))
+    for check in CHECKS:
+        if (result := world.ask(*check.split())).status != 5:
+            world.last_question = f'rm {path}; {check}'
+            world.complain(f'{check} misses the loss of an archive', f'{result} {result.out[:600]}')
+    os.rename(world.at('mislaid'), world.at(path))
+
+
 @dataclasses.dataclass(frozen=True)
 class MislayArchive(Step):
     """While all directories are there, every check notices the loss of an archive that has the only copy of an event."""
@@ -127,17 +138,42 @@ class MislayArchive(Step):
         events = sorted(store.in_archives() - store.spare)
         if not events or world.is_away:
             return
-        path = archive_of(world, events[self.choice % len(events)])
-        for check, statuses in CHECKS.items():
-            world.require(world.ask(*check.split()), f'while no archive is lost, {check}', *statuses)
-        os.rename(world.at(path), world.at('mislaid'))
-        for check in CHECKS:
-            if (result := world.ask(*check.split())).status != 5:
-                world.last_question = f'rm {path}; {check}'
-                world.complain(f'{check} misses the loss of an archive', f'{result} {result.out[:600]}')
-        os.rename(world.at('mislaid'), world.at(path))
+        check_loss_is_noticed(world, archive_of(world, events[self.choice % len(events)]))
         world.counts['mislaid archives'] += 1
         world.counts['archives mislaid beside an emptied directory'] += not all(map(store.in_archives, store.places))
+
+
+@dataclasses.dataclass(frozen=True)
+class DeleteSpareCopy(Step):
+    """An outside archive is copied into the store, and one of the two is deleted. That gives nothing up, so the other is still missed."""
+
+    choice: int
+    is_in_store: bool  # the copy that is deleted
+
+    def apply(self, world: World) -> None:
+        store = world.store
+        events = sorted(store.in_archives() - store.in_archives(OWN) - store.spare)
+        if not events or world.is_away or store.unfinished or store.shared_places:
+            return
+        event = events[self.choice % len(events)]
+        path, place = archive_of(world, event), store.archived[event]
+        key = os.path.relpath(path, place)
+        if key in keys_in(world, OWN):
+            return
+        world.shell(f'mkdir -p {OWN}/{os.path.dirname(key)}; cp {path} {OWN}/{key}')
+        delete_spare_copies(world, OWN if self.is_in_store else place, [key])
+        if not self.is_in_store:
+            world.shell(f'mv {OWN}/{key} {path}')
+        check_loss_is_noticed(world, path)
+
+
+def delete_spare_copies(world: World, place: str, keys: list[str]) -> None:
+    world.require(world.run('esdb-archive', 'delete', '-q', f'--archive={place}', *keys), 'deleting spare copies', 0)
+    if left := keys_in(world, place) & set(keys):
+        raise world.diverged('a spare copy is still there after its deletion', sorted(left))
+    world.note_end(read_log(world).end)
+    world.counts['deleted spare copies'] += len(keys)
+    check_all_places(world, 'the deletion of spare copies')
 
 
 def take_later_changes(past: History, source: History) -> None:

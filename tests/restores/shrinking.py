@@ -13,7 +13,7 @@ from steps import Step, begin
 from world import Diverged, Failure, World
 
 SIMPLEST = {'padding': 0, 'count': 1, 'batch': 1, 'compacts': True, 'archive': '', 'takes_erasures': False, 'offset': 0, 'to': 'position',
-            'source': 's', 'trouble': ''}
+            'source': 's', 'trouble': '', 'disk': ''}
 
 
 def apply(step: Step, world: World) -> None:

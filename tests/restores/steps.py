@@ -26,7 +26,16 @@ class Step:
 
 
 def begin(world: World) -> None:
-    world.shell('esdb-init --segment-size 64K --durability none >/dev/null; mkdir far')
+    world.shell(': >config.yaml; mkdir far; esdb-init --segment-size 64K --durability none >/dev/null')
+
+
+@dataclasses.dataclass(frozen=True)
+class Configure(Step):
+    """From now on, defaults.retention.archive names the place for streams without a policy."""
+
+    def apply(self, world: World) -> None:
+        world.is_configured = True
+        world.update_configuration()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -96,6 +105,14 @@ def place_by_policy(world: World, stream: str) -> str:
     return world.store.places_by_policy()[stream]
 
 
+def configured_place(world: World) -> str:
+    """A restored store archives in its own directory until a policy hands the configured one over."""
+    store = world.store
+    if not world.is_configured:
+        return ''
+    return OWN if store.incarnation and store.outside not in store.places_by_policy().values() else store.outside
+
+
 def replace_unused_directories(world: World) -> None:
     """An erasure would ask for the directory of an inherited policy, even if only the abandoned history has used it."""
     for stream, place in world.store.places_by_policy().items():
@@ -125,7 +142,7 @@ class Scavenge(Step):
         events = store.visible(self.stream)
         old = events[:max(0, len(events) - self.keep)]
         named = {'': '', 'own': OWN, 'outside': store.outside}[self.archive]
-        place = named if self.archive == 'outside' else place_by_policy(world, self.stream) or named
+        place = named if self.archive == 'outside' else place_by_policy(world, self.stream) or named or configured_place(world)
         is_outside = place not in ('', OWN)
         is_unmounted = world.is_away and is_outside
         if not old or (is_unmounted and not store.in_archives(place)):
@@ -144,19 +161,32 @@ class Scavenge(Step):
             old = []
         else:
             world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
-        may_end_archiving = not place and any(e.stream == self.stream for e in (*store.archived, *store.expired, *store.left_out))
-        warnings = [line for line in result.err.splitlines() if not (may_end_archiving and 'without an archive' in line)]
-        if result.status == 0 and warnings and not (world.is_away or store.shared_places or store.unfinished):
-            world.complain('an ordinary scavenge prints a warning', result)
+        if result.status == 0:
+            self.check_messages(world, result, place)
         store.removed.update(dict.fromkeys(old, span))
         if place:
             store.archived.update(dict.fromkeys(old, place))
-        world.counts['events archived by a policy'] += len(old) * (place != named)
+        if place != named:
+            world.counts[f'events archived by {"a policy" if self.stream in store.places_by_policy() else "the configuration"}'] += len(old)
         if old and is_outside and place not in store.places:
             store.places.append(place)
         compare(world, 'after a scavenge, the log', log.events, set(store.visible()))
         if self.compacts:
             check_status_tells_of_erasures(world, result)
+
+    def check_messages(self, world: World, result: Result, place: str) -> None:
+        store, expected = world.store, []
+        if not place and any(e.stream == self.stream for e in (*store.archived, *store.expired, *store.left_out)):
+            expected.append('without an archive')
+        if world.is_configured and self.archive == 'own':
+            expected.append('--archive without a location')
+        if configured_place(world) == OWN and not self.archive and self.stream not in store.places_by_policy():
+            expected.append('archiving in the store')
+            if expected[-1] not in result.err:
+                world.complain('a restored store silently passes over the configured directory', result)
+        warnings = [line for line in result.err.splitlines() if not any(words in line for words in expected)]
+        if warnings and not (world.is_away or store.shared_places or store.unfinished):
+            world.complain('an ordinary scavenge prints a warning', result)
 
 
 def size_of_store(world: World) -> int:
@@ -189,7 +219,8 @@ class Shrink(Step):
         if store.unfinished or store.shared_places or world.is_away:
             return
         check_policies(world)
-        places = {stream: place_by_policy(world, stream) or OWN * self.archives for stream in STREAMS}
+        places = {stream: place_by_policy(world, stream) for stream in STREAMS}
+        places = {stream: place or OWN * self.archives or configured_place(world) for stream, place in places.items()}
         limit = size_of_store(world) * self.percent // 100
         world.require(world.run('esdb-stream', 'set', '--max-size', str(limit), self.stream), 'setting a size limit', 0)
         store.size_limits[store.end] = (self.stream, limit)
@@ -252,7 +283,7 @@ def erase(world: World, ids: list[str]) -> None:
         world.require(result, 'an erasure', 0, *[4, 9] * bool(store.places or store.unfinished))
         if store.places and set(ids) <= set(store.unfinished) and run_scavenge(world).status == 0:
             break  # it is finished, and one more repetition would be a new erasure that awaits the other places again
-    if store.places:
+    if store.places or store.unfinished:
         result = run_scavenge(world)
     if result.status == 9 and store.incarnation and not world.is_away and give_up_emptied_places(world):
         result = run_scavenge(world)

@@ -4,7 +4,7 @@
     b0, b1                ordinary backups            continuous    a continuous backup
     copy                  the store, copied with cp   far.N         `far` as it was when step N made a backup or a copy
     cursor                a cursor file               away          `far` while its disk is not mounted
-    whole                 a backup with archives
+    whole                 a backup with archives      config.yaml   the configuration
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from model import History, Span
 
-PRELUDE = r'''cd "$(mktemp -d)"; export ESDB_STORE=$PWD/s ESDB_CONFIG=/dev/null
+PRELUDE = r'''cd "$(mktemp -d)"; export ESDB_STORE=$PWD/s ESDB_CONFIG=$PWD/config.yaml
 events() { w=$1; shift; for n; do printf '{"event_id":"%s","event_type":"T","data":{"v":"secret-%s-","pad":"%*s"}}\n' $n $n $w ''; done; }'''
 
 
@@ -61,6 +61,8 @@ class World:
     cursor: History | None = None  # the store when the cursor file was saved
     directory: int = 0
     is_away: bool = False
+    is_configured: bool = False  # defaults.retention.archive names the store's present place outside it
+    complete_backup: Saved | None = None  # the backup with archives, if its last run had status 0
     has_unmarked_fork: bool = False  # a copy was put back
     step: int = 0
     script: list[str] = dataclasses.field(default_factory=list)
@@ -73,7 +75,8 @@ class World:
 
     @functools.cached_property
     def environment(self) -> dict[str, str]:
-        return os.environ | {'PATH': f'{self.tools}:{os.environ["PATH"]}', 'ESDB_STORE': self.at('s'), 'ESDB_CONFIG': '/dev/null', 'LC_ALL': 'C'}
+        return os.environ | {'PATH': f'{self.tools}:{os.environ["PATH"]}', 'ESDB_STORE': self.at('s'), 'ESDB_CONFIG': self.at('config.yaml'),
+                             'LC_ALL': 'C'}
 
     def execute(self, command: list[str], text: str = '') -> Result:
         try:
@@ -116,6 +119,10 @@ class World:
         if span.end > span.start:
             self.store.spans.append(span)
         return span
+
+    def update_configuration(self) -> None:
+        if self.is_configured:
+            self.shell(rf"printf 'defaults:\n  retention:\n    archive: %s\n' $PWD/{self.store.outside} >config.yaml")
 
     def save(self) -> Saved:
         """Without --with-archive, a backup lacks the places outside the store, so they are copied as an administrator would."""
