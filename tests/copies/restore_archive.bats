@@ -144,11 +144,14 @@ follow_advice() {
 
 @test "a restore warns if an event that was erased since the backup is back in the directory" {
     esdb-scavenge -q --erase e1
-    run -0 esdb-backup restore -q --archive=cold bk new
-    refute_output --partial 'is back'
     cp -a bk/archive disk
-    run -0 esdb-backup restore -q --archive=disk bk other
-    assert_output --partial 'is back in other'
+    run -0 esdb-backup restore -q --archive=disk bk new
+    assert_copies
+    assert_output --partial 'is back in new'
+
+    esdb-backup -q bk
+    run -0 esdb-backup restore -q --archive=cold bk other
+    refute_output --partial 'is back'
 }
 
 @test "an archive that has already lost its erased event is left out" {

@@ -282,13 +282,13 @@ configure() {
         assert_output --partial 'does not change the configured directory'
         advice=$(advised 'esdb-archive delete [^;]*--lost --archive=[^[:space:]]*')
         run -9 esdb-doctor
-        refute_output --regexp 'esdb-scavenge .*--archive='
+        refute_line --regexp 'esdb-scavenge .*--archive='
         eval "$advice"
         esdb-stream set --archive '*'
         assert_silent night 3
         assert_silent esdb-scavenge -q --erase 2.1
         run esdb-doctor
-        refute_output --regexp 'esdb-scavenge .*--archive='
+        refute_line --regexp 'esdb-scavenge .*--archive='
         [ $when = after ] || assert_empty_stdout esdb-read a --with-archive --id 1.1 --no-warn missing-archives
         assert_equal "$(checksums)" "$original"
     done
