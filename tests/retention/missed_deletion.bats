@@ -23,7 +23,7 @@ miss_the_deletion() {
     cp store/log/0000000000000001.log old.log
     esdb-stream delete --hard --confirm customer customer
     esdb-scavenge -q
-    cp old.log store/log/0000000000000001.log
+    cp -f old.log store/log/0000000000000001.log
     rm -f store/log/*.idx store/tables/*
 }
 
@@ -75,7 +75,7 @@ no_file_has() {
     local active
     active=$(find store/log -name '*.log' -printf '%f\n' | sort | tail -n 1)
     rm -f store/log/*.live store/head
-    find other/log -name '*.log' -printf '%f\n' | awk -v from="$active" '$0 "" >= from ""' | xargs -I {} cp other/log/{} store/log/
+    find other/log -name '*.log' -printf '%f\n' | awk -v from="$active" '$0 "" >= from ""' | xargs -I {} cp -f other/log/{} store/log/
     assert_equal "$(esdb-read --system '$meta:customer' --type '$stream-closed' --count 2>/dev/null)" 0
 
     assert_silent esdb-scavenge -q
@@ -122,7 +122,7 @@ no_file_has() {
     active=$(find store/log -name '*.log' -printf '%f\n' | sort | tail -n 1)
     cp -a store/log own
     for file in own/*.log; do
-        [ "$file" = "own/$active" ] || cp "other/log/${file#own/}" store/log
+        [ "$file" = "own/$active" ] || cp -f "other/log/${file#own/}" store/log
     done
     rm -f store/log/*.idx store/tables/*
     run -0 esdb-scavenge -q
@@ -132,7 +132,7 @@ no_file_has() {
     no_file_has late-
 
     for file in own/*.log; do
-        [ "$file" = "own/$active" ] || cp "$file" store/log
+        [ "$file" = "own/$active" ] || cp -f "$file" store/log
     done
     rm -f store/log/*.idx store/tables/*
     run -0 esdb-scavenge -q
