@@ -215,7 +215,8 @@ class Run:
         if self.world.park == 'stop':
             later = {p for p in self.attempted for q in self.newly_parked
                      if p > q and (self.keeps_log_order or self.world.stream(p) == self.world.stream(q))}
-            forbid(later - self.skipped, 'delivered after --park stop had parked an event')
+            unselected_retries = self.before.marked() & self.world.judged(REJECTS)  # they go before the replay
+            forbid(later - self.skipped - unselected_retries, 'delivered after --park stop had parked an event')
 
     def check_end(self) -> None:
         """For a run that was neither killed, stopped nor limited."""
@@ -240,6 +241,7 @@ class Run:
         world = self.world
         answered = (self.handled | self.newly_parked) & self.waiting
         certain = set() if self.was_killed else world.settled | (answered - self.doubtful)
+        certain -= self.behind(self.waiting - self.passed - answered)  # parked before an earlier event was answered
         possible = (world.settled | world.maybe_settled | answered) - certain
         return {p for p in certain if p >= self.after.checkpoint}, {p for p in possible if p >= self.after.checkpoint}
 

@@ -94,6 +94,17 @@ next_run_has() {
     assert_empty_stdout esdb-sub parked list m --json
 }
 
+@test "with --park stream, the retry of an event does not overtake an earlier one that was unfinished at the stop" {
+    { events 1 o1; events 1 o2; } | esdb-append -q
+    run -8 stop_after 8 m 'o*' --select 'if .position == 8 then error else true end' --park stream --workers 4 --exec -- sh -c "$ALL_BUT_1"
+    esdb-sub parked retry m 8
+    # The selector fails on it again, as it would after a crash.
+    assert_equal "$(esdb-tail --name m --once --exec -- cat | positions)" 1
+    assert_equal "$(esdb-sub parked list m --json | positions)" 8
+    esdb-sub parked retry m 8
+    next_run_has 8 m
+}
+
 @test "version 1.3 continues after the recorded answers" {
     needs_release 1.3.0 esdb-tail
     acknowledge '0 2 3 6' m 'o*'
