@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
@@ -13,6 +12,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 
 /* ---- which records precede a restore ----
@@ -231,8 +231,10 @@ int es_archive_note_configured(esdb *db, const char *directory, struct esdb_erro
     struct es_archive_notes notes;
     if (!(db->flags & ESDB_APPEND) || !(db->settings.features_optional & ES_OPTION_INHERITS))
         return 0;
-    if (access(directory, F_OK) != 0) /* the first archive creates it */
+    int dir = es_open_directory(directory);
+    if (dir == -ENOENT || dir == -ENOTDIR) /* the first archive creates it */
         return 0;
+    es_close(&dir);
     char *place = es_archive_canonical(directory);
     if (!place)
         return es_fail(err, -ENOMEM, "%s", directory);
