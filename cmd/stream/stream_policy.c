@@ -7,9 +7,12 @@
 #include "cmd/stream/stream_actions.h"
 #include "format/system_streams.h"
 #include "libcore/archive/archive_policy_places.h"
+#include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
 #include "libcore/ops/older_nodes.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/retention/policy.h"
+#include "libcore/retention/size_limit.h"
 
 #define AGE_ROOM 32
 
@@ -247,7 +250,36 @@ static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char 
     return pattern ? set(db, r, pattern, old, &all) : 0;
 }
 
+/* Only a removal needs to know the other patterns, of which there may be one for each stream. */
+static bool needs_others(const struct cmd_stream_request *r) {
+    return r->no_archive || (r->has_max_size && r->max_size == 0) || (r->has_max_age && r->max_age_us == 0) ||
+           (r->has_max_count && r->max_count == 0);
+}
+
+static int set_alone(esdb *db, const struct cmd_stream_request *r, const char *pattern) {
+    const struct esdb_text own = fmt_text(pattern);
+    struct esdb_error err = {0};
+    struct es_archive_policies archives = {0};
+    struct pattern_limits old = {0};
+    int rc = es_policy_read(db, own, &old.policy, &err);
+    if (rc == 0)
+        rc = es_size_limit_read(db, own, &old.max_size, &err);
+    if (rc == 0)
+        rc = es_archive_policies_load_one(db, own, &archives, &err);
+    for (ES_EACH(es_archive_policy, p, archives.in_force)) {
+        old.archives = true;
+        old.directory = p->directory;
+    }
+    const int status = rc < 0 ? cmd_report(rc, &err) : set(db, r, pattern, old, &(struct stored_limits){0});
+    es_archive_policies_release(&archives);
+    return status;
+}
+
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern) {
+    const bool is_valid = pattern && *pattern && strlen(pattern) <= FMT_STREAM_ID_MAX;
+    if (is_valid && !needs_others(r))
+        return set_alone(db, r, pattern);
+
     struct esdb_error err = {0};
     struct esdb_policy *policies = NULL;
     struct esdb_size_limit *sizes = NULL;

@@ -1,13 +1,13 @@
 /* overdue_events.c: see overdue_events.h. Each step lowers `before`, the version before which the stream could have been cut. */
 #include "libcore/ops/overdue_events.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/policy.h"
 #include "libcore/retention/retention.h"
 
 /* The store at the earlier time. */
@@ -15,8 +15,8 @@ struct past {
     esdb *db;
     uint64_t time_us, end_position;
     struct es_holds holds;
-    struct esdb_policy *policies; /* those of today; owned */
-    size_t policy_count;
+    struct es_policies policies; /* those of today */
+    struct es_time_cache times;
 };
 
 static int limit_to_position(const struct past *p, struct esdb_text stream, uint64_t position, uint64_t *before,
@@ -40,8 +40,8 @@ static int was_in_force(const struct past *p, const struct esdb_policy *policy, 
     return rc;
 }
 
-static int limit_to_policy(const struct past *p, const struct esdb_cut *cut, uint64_t *before, struct esdb_error *err) {
-    const struct esdb_policy *policy = es_policy_of(p->policies, p->policy_count, cut->stream_id);
+static int limit_to_policy(struct past *p, const struct esdb_cut *cut, uint64_t *before, struct esdb_error *err) {
+    const struct esdb_policy *policy = es_policy_of(&p->policies, cut->stream_id);
     uint64_t next = UINT64_MAX, expired = 0;
     bool applied = false;
     int rc = policy ? was_in_force(p, policy, &applied, err) : 0;
@@ -49,7 +49,7 @@ static int limit_to_policy(const struct past *p, const struct esdb_cut *cut, uin
         rc = limit_to_position(p, cut->stream_id, p->end_position, &next, err);
     if (rc == 0 && applied && next > cut->from) {
         const struct esdb_stream_info then = {cut->stream_id, cut->from, next - 1, .count = next - cut->from};
-        rc = es_policy_cut(p->db, policy, &then, p->time_us, &expired, err);
+        rc = es_policy_cut(p->db, policy, &then, p->time_us, &p->times, &expired, err);
     }
     *before = MIN(*before, expired);
     return rc;
@@ -79,7 +79,7 @@ static int limit_to_snapshot(const struct past *p, struct esdb_text stream, uint
     return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
 }
 
-static int add_cut(const struct past *p, const struct esdb_cut *cut, struct es_overdue *out, struct esdb_error *err) {
+static int add_cut(struct past *p, const struct esdb_cut *cut, struct es_overdue *out, struct esdb_error *err) {
     uint64_t before = cut->before;
     int rc = before > cut->from ? limit_to_policy(p, cut, &before, err) : 0;
     if (rc == 0 && before > cut->from)
@@ -103,7 +103,7 @@ static int load_past(struct past *p, uint64_t ago_us, struct esdb_error *err) {
     p->time_us = now_us > ago_us ? now_us - ago_us : 0;
     int rc = es_find_time(p->db, p->time_us, &p->end_position, err);
     if (rc == 0)
-        rc = es_policies(p->db, &p->policies, &p->policy_count, NULL, err);
+        rc = es_policies_load(p->db, &p->policies, err);
     return rc == 0 ? es_holds_load_before(p->db, p->end_position, &p->holds, err) : rc;
 }
 
@@ -116,6 +116,7 @@ int es_find_overdue(esdb *db, const esdb_plan *plan, uint64_t ago_us, struct es_
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = add_cut(&p, &cuts[i], out, err);
     es_holds_release(&p.holds);
-    free(p.policies);
+    es_policies_release(&p.policies);
+    es_time_cache_release(&p.times);
     return rc;
 }

@@ -5,13 +5,13 @@
 
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/locations/archive_policy.h"
-#include "libcore/retention/retention.h"
+#include "libcore/retention/policy.h"
 #include "libcore/retention/size_limit.h"
 
 struct search {
-    struct esdb_policy *limits;
+    struct es_policies limits;
     struct esdb_size_limit *size_limits;
-    size_t limit_count, size_limit_count;
+    size_t size_limit_count;
     struct es_archive_policies archive_policies;
     struct es_unarchived_limits found;
 };
@@ -20,7 +20,7 @@ static bool has_limit(const struct search *s, struct esdb_text stream) {
     for (size_t i = 0; i < s->size_limit_count; i++)
         if (es_size_limit_matches(&s->size_limits[i], stream))
             return true;
-    return es_policy_of(s->limits, s->limit_count, stream) != NULL;
+    return es_policy_of(&s->limits, stream) != NULL;
 }
 
 static int note_stream(void *context, const struct es_archive_gap *archived, struct esdb_error *err) {
@@ -50,14 +50,14 @@ static int search_archived(esdb *db, struct search *s, struct esdb_error *err) {
 
 int es_find_unarchived_limits(esdb *db, struct es_unarchived_limits *out, struct esdb_error *err) {
     struct search s = {0};
-    int rc = esdb_policies(db, &s.limits, &s.limit_count, err);
+    int rc = es_policies_load(db, &s.limits, err);
     if (rc == 0)
         rc = esdb_size_limits(db, &s.size_limits, &s.size_limit_count, err);
-    if (rc == 0 && s.limit_count + s.size_limit_count > 0)
+    if (rc == 0 && s.limits.count + s.size_limit_count > 0)
         rc = search_archived(db, &s, err);
     if (rc == 0)
         *out = s.found;
     free(s.size_limits);
-    free(s.limits);
+    es_policies_release(&s.limits);
     return rc;
 }

@@ -7,7 +7,6 @@
 #include "format/system_streams.h"
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
-#include "libcore/index/time_search.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
@@ -97,7 +96,7 @@ static const struct esdb_policy *policy_of(const struct es_superseded *s, struct
     static const struct esdb_policy week = {.max_age_us = FMT_WEEK_US};
     if (fmt_system_stream_of(stream)->keeps == FMT_KEEPS_WEEK)
         return &week;
-    return es_policy_of(s->policies, s->policy_count, stream);
+    return es_policy_of(&s->policies, stream);
 }
 
 static void read_clock(struct es_superseded *s, esdb *db) {
@@ -114,7 +113,7 @@ static int by_settlement(struct es_superseded *s, esdb *db, struct esdb_text str
     uint64_t week_ago = 0, needed = 0;
     int64_t last = -1;
     read_clock(s, db);
-    int rc = s->now_us > FMT_WEEK_US ? es_find_time(db, s->now_us - FMT_WEEK_US, &week_ago, err) : 0;
+    int rc = s->now_us > FMT_WEEK_US ? es_time_cache_find(&s->times, db, s->now_us - FMT_WEEK_US, &week_ago, err) : 0;
     if (rc == 0)
         rc = es_stream_version_before(db, stream, end_position, &last, err);
     if (rc < 0 || last < 0)
@@ -160,7 +159,7 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
         rc = count_snapshot_records(db, fmt_system_stream_owner(row, stream), end_position, all.last_version,
                                     &limits.max_count, err);
     if (rc == 0)
-        rc = es_policy_cut(db, &limits, &all, s->now_us, before, err);
+        rc = es_policy_cut(db, &limits, &all, s->now_us, &s->times, before, err);
     if (*before > (uint64_t)last)
         *before = (uint64_t)last;
     return rc;
@@ -236,9 +235,9 @@ static int by_row(struct es_superseded *s, esdb *db, const struct fmt_system_str
     int rc = 0;
     if (fmt_is_kept_by_newest(row))
         return by_newest(s, db, stream, row->keeps, end_position, before, err);
-    if (!s->policies) {
+    if (!s->policies.all) {
         s->are_policies_doubtful = db->holds_compaction && es_check_up_to_date(db, ES_NODE_REPORT_MS, NULL) != 0;
-        rc = esdb_policies(db, &s->policies, &s->policy_count, err);
+        rc = es_policies_load(db, &s->policies, err);
     }
     if (s->are_policies_doubtful)
         return rc;
@@ -329,7 +328,8 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
 }
 
 void es_superseded_release(struct es_superseded *s) {
-    free(s->policies);
+    es_policies_release(&s->policies);
+    es_time_cache_release(&s->times);
     *s = (struct es_superseded){0};
 }
 

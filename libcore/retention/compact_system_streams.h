@@ -8,12 +8,13 @@
 #include "libcore/files/handle.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/retention/policy.h"
 
 /* Zero-initialized. Caches the result for the last stream. */
 struct es_superseded {
-    bool restated;                /* treat subscriptions as es_subs_restate would leave them: set by the caller */
-    struct esdb_policy *policies; /* owned; NULL: not loaded yet */
-    size_t policy_count;
+    bool restated;               /* treat subscriptions as es_subs_restate would leave them: set by the caller */
+    struct es_policies policies; /* `all` is NULL until they are loaded */
+    struct es_time_cache times;
     bool are_policies_doubtful; /* this node may have missed a change of them */
     uint64_t now_us;            /* by the leader's clock; 0: not needed yet */
     char name[FMT_STREAM_NAME_MAX];

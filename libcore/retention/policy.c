@@ -1,5 +1,6 @@
-/* Retention policies limit the number and age of a stream's events. They are stored in "$meta:$policy:PATTERN"; the
- * newest event applies. */
+/* policy.c: policies are stored in "$meta:$policy:PATTERN"; the newest event applies. */
+#include "libcore/retention/policy.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,10 +12,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/stream_names.h"
-#include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
-#include "libcore/retention/retention.h"
-#include "libcore/stream/pattern_rank.h"
 #include "libcore/subscription/system_events.h"
 
 #define TYPE "$stream-policy"
@@ -58,12 +56,16 @@ static int read_limits(esdb *db, struct esdb_text stream, struct esdb_policy *p,
     return 0;
 }
 
-int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err) {
-    return es_policies(db, out, count, NULL, err);
+int es_policy_read(esdb *db, struct esdb_text pattern, struct esdb_policy *out, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    uint64_t for_logs;
+    *out = (struct esdb_policy){.pattern = pattern};
+    return read_limits(db, fmt_name_join(room, FMT_POLICY_PREFIX, pattern), out, &for_logs, err);
 }
 
-/* The patterns follow the array in one allocation. */
-int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs, struct esdb_error *err) {
+/* The patterns follow the array in one allocation. `for_logs` may be NULL. */
+static int read_all(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs,
+                    struct esdb_error *err) {
     struct esdb_text *streams;
     size_t stream_count, n = 0;
     int rc = es_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &stream_count, err);
@@ -97,7 +99,32 @@ int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buf
     return 0;
 }
 
+int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err) {
+    return read_all(db, out, count, NULL, err);
+}
+
+int es_policies_load(esdb *db, struct es_policies *out, struct esdb_error *err) {
+    *out = (struct es_policies){0};
+    int rc = read_all(db, &out->all, &out->count, &out->for_logs, err);
+    if (rc == 0 && es_pattern_list_init(&out->patterns, out->all, out->count, sizeof *out->all) < 0)
+        rc = es_fail(err, -ENOMEM, "policies");
+    if (rc < 0)
+        es_policies_release(out);
+    return rc;
+}
+
+void es_policies_release(struct es_policies *p) {
+    es_pattern_list_release(&p->patterns);
+    es_buffer_release(&p->for_logs);
+    free(p->all);
+    *p = (struct es_policies){0};
+}
+
 /* ---- applying ---- */
+
+const struct esdb_policy *es_policy_of(const struct es_policies *p, struct esdb_text stream) {
+    return es_pattern_list_find(&p->patterns, stream);
+}
 
 static int note_version(void *version, const struct esdb_event *e) {
     *(uint64_t *)version = e->version;
@@ -124,13 +151,13 @@ int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint
 }
 
 int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
-                  uint64_t *before, struct esdb_error *err) {
+                  struct es_time_cache *times, uint64_t *before, struct esdb_error *err) {
     const uint64_t next = s->last_version + 1;
     uint64_t position, by_count = 0;
     int64_t too_old = -1;
     int rc = 0;
     if (p->max_age_us && p->max_age_us < now_us) {
-        rc = es_find_time(db, now_us - p->max_age_us, &position, err);
+        rc = es_time_cache_find(times, db, now_us - p->max_age_us, &position, err);
         if (rc == 0)
             rc = es_stream_version_before(db, s->stream_id, position, &too_old, err);
     }
@@ -140,15 +167,4 @@ int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_strea
     if (*before > next)
         *before = next;
     return rc;
-}
-
-const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream) {
-    const struct esdb_policy *best = NULL;
-    size_t most = 0;
-    for (size_t i = 0; i < count; i++)
-        if (es_pattern_rank(list[i].pattern, stream) > most) {
-            best = &list[i];
-            most = es_pattern_rank(list[i].pattern, stream);
-        }
-    return best;
 }

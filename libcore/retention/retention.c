@@ -25,6 +25,7 @@
 #include "libcore/retention/index_space.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/plan_on_node.h"
+#include "libcore/retention/policy.h"
 #include "libcore/retention/size_limit.h"
 #include "libcore/stream/delete.h"
 
@@ -53,9 +54,8 @@ struct maker {
     const struct esdb_retention *r;
     struct esdb_plan *plan;
     struct es_holds holds;
-    struct esdb_policy *policies; /* owned */
-    size_t policy_count;
-    struct es_buffer for_logs;      /* see es_policies */
+    struct es_policies policies;
+    struct es_time_cache times;
     struct esdb_size_limit *limits; /* owned */
     size_t limit_count;
     bool by_policy;
@@ -91,13 +91,13 @@ static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t 
 
 /* Applies the stream's policy: an event can go if it exceeds either limit. */
 static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
-    const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, s->stream_id);
+    const struct esdb_policy *p = es_policy_of(&m->policies, s->stream_id);
     *before = 0;
     if (p && p->max_age_us && m->now_us == 0) {
         m->now_us = es_store_now_for_ages(m->db);
         es_warn_of_future_events(m->db, m->now_us);
     }
-    return p ? es_policy_cut(m->db, p, s, m->now_us, before, err) : 0;
+    return p ? es_policy_cut(m->db, p, s, m->now_us, &m->times, before, err) : 0;
 }
 
 static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
@@ -109,8 +109,8 @@ static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
 
 /* Returns whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
 static bool may_be_log(const struct maker *m, struct esdb_text stream) {
-    const struct esdb_policy *p = es_policy_of(m->policies, m->policy_count, stream);
-    const bool is_allowed = (p && m->for_logs.at[p - m->policies]) || has_size_limit(m, stream);
+    const struct esdb_policy *p = es_policy_of(&m->policies, stream);
+    const bool is_allowed = (p && m->policies.for_logs.at[p - m->policies.all]) || has_size_limit(m, stream);
     return is_allowed && !m->r->require_snapshot;
 }
 
@@ -185,7 +185,7 @@ void es_plan_complete(struct esdb_plan *p) {
 
 /* Loads what decides besides the rules: policies, size limits, and what subscriptions hold. */
 static int load(struct maker *m, struct esdb_error *err) {
-    int rc = m->by_policy ? es_policies(m->db, &m->policies, &m->policy_count, &m->for_logs, err) : 0;
+    int rc = m->by_policy ? es_policies_load(m->db, &m->policies, err) : 0;
     if (rc == 0 && m->plan->by_size)
         rc = esdb_size_limits(m->db, &m->limits, &m->limit_count, err);
     return rc == 0 && !m->r->ignore_subscriptions ? es_holds_load(m->db, &m->holds, err) : rc;
@@ -193,8 +193,8 @@ static int load(struct maker *m, struct esdb_error *err) {
 
 static void release(struct maker *m) {
     es_holds_release(&m->holds);
-    es_buffer_release(&m->for_logs);
-    free(m->policies);
+    es_policies_release(&m->policies);
+    es_time_cache_release(&m->times);
     free(m->limits);
 }
 
@@ -237,9 +237,9 @@ static int plan_all(struct maker *m, struct esdb_error *err) {
 static int plan_named(struct maker *m, struct esdb_text stream, struct esdb_error *err) {
     struct esdb_stream_info s;
     struct esdb_error why = {0};
-    if (fmt_is_system(stream) || !es_retention_names(m->r, stream))
+    if (fmt_is_system(stream) || stream.len == 0 || stream.len > FMT_STREAM_ID_MAX)
         return 0;
-    if (m->by_policy && !es_policy_of(m->policies, m->policy_count, stream))
+    if (m->by_policy && !es_policy_of(&m->policies, stream))
         return 0;
     int rc = esdb_stream_info(m->db, stream, &s, &why);
     if (rc == ESDB_ENOTFOUND) /* deleted */
@@ -262,9 +262,33 @@ static int plan_unexpired(struct maker *m, struct esdb_error *err) {
     qsort(names, count, sizeof *names, fmt_text_order);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = plan_named(m, names[i], err);
+        if (es_retention_names(m->r, names[i]))
+            rc = plan_named(m, names[i], err);
     free(names);
     es_unexpired_release(&u);
+    return rc;
+}
+
+static bool has_only_names(const struct esdb_retention *r) {
+    for (size_t i = 0; !(r->flags & ESDB_LITERAL) && i < r->stream_count; i++)
+        if (r->streams[i].len > 0 && fmt_has_wildcards(r->streams[i]))
+            return false;
+    return r->stream_count > 0;
+}
+
+/* Plans streams that were given by name, in the same order, without looking at any other. */
+static int plan_given(struct maker *m, struct esdb_error *err) {
+    const size_t count = m->r->stream_count;
+    struct esdb_text *names = calloc(count, sizeof *names);
+    if (!names)
+        return es_fail(err, -ENOMEM, "%s", m->db->path);
+    memcpy(names, m->r->streams, count * sizeof *names);
+    qsort(names, count, sizeof *names, fmt_text_order);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        if (i == 0 || !fmt_text_equal(names[i - 1], names[i]))
+            rc = plan_named(m, names[i], err);
+    free(names);
     return rc;
 }
 
@@ -272,7 +296,7 @@ static int plan_unexpired(struct maker *m, struct esdb_error *err) {
 static bool takes_link(const struct maker *m, struct esdb_text stream) {
     if (!es_retention_names(m->r, stream))
         return false;
-    return m->by_policy ? es_policy_of(m->policies, m->policy_count, stream) != NULL : m->r->stream_count > 0;
+    return m->by_policy ? es_policy_of(&m->policies, stream) != NULL : m->r->stream_count > 0;
 }
 
 static int plan_links(struct maker *m, struct esdb_error *err) {
@@ -362,7 +386,7 @@ static int make_plan(esdb *db, const struct esdb_retention *r, bool by_size, esd
     if (rc == 0)
         rc = plan_links(&m, err);
     if (rc == 0)
-        rc = plan_unexpired(&m, err);
+        rc = has_only_names(r) ? plan_given(&m, err) : plan_unexpired(&m, err);
     release(&m);
     if (rc == 0)
         es_plan_complete(p);
@@ -423,7 +447,7 @@ static int deleted_since(struct maker *m, const struct esdb_cut *cut, bool *dele
  * say whether policies took part in it. */
 static bool has_lost_its_limit(const struct maker *m, struct esdb_text stream) {
     return m->plan->by_size && !m->r->require_snapshot && es_is_data_stream(stream) && !has_size_limit(m, stream) &&
-           !es_policy_of(m->policies, m->policy_count, stream);
+           !es_policy_of(&m->policies, stream);
 }
 
 /* Checks again how far a cut may go, since fewer events may be removable than when the plan was made. */

@@ -90,23 +90,6 @@ bool es_retention_names(const struct esdb_retention *r, struct esdb_text stream)
 /* Finds the oldest version of a stream that a query with these flags gives. ESDB_END: none. */
 int es_oldest_version(esdb *db, struct esdb_text stream, unsigned flags, uint64_t *out, struct esdb_error *err);
 
-/* ---- policies (policy.c) ---- */
-
-/* Like esdb_policies(). Also appends a byte per policy to *for_logs (may be NULL): 1 if the policy applies to streams
- * that never had a snapshot. */
-int es_policies(esdb *db, struct esdb_policy **out, size_t *count, struct es_buffer *for_logs, struct esdb_error *err);
-
-/* Returns the policy that applies to a stream; NULL: none. */
-const struct esdb_policy *es_policy_of(const struct esdb_policy *list, size_t count, struct esdb_text stream);
-
-/* Finds the version before which a stream can be cut so that its newest `keep` events remain. Erased events do not count.
- * Of *s, only the name, the versions and the count are used. */
-int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err);
-
-/* Likewise finds the first version that exceeds neither limit of a policy. */
-int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
-                  uint64_t *before, struct esdb_error *err);
-
 /* ---- cut_sizes.c ---- */
 
 /* Sets the bytes of each cut. No two are of the same stream. */

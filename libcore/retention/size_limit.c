@@ -70,6 +70,10 @@ static int read_max_size(esdb *db, struct esdb_text pattern, uint64_t end_positi
     return 0;
 }
 
+int es_size_limit_read(esdb *db, struct esdb_text pattern, uint64_t *max_size, struct esdb_error *err) {
+    return read_max_size(db, pattern, UINT64_MAX, max_size, err);
+}
+
 /* The patterns follow the array in one allocation. */
 int esdb_size_limits(esdb *db, struct esdb_size_limit **out, size_t *count, struct esdb_error *err) {
     struct esdb_text *streams;

@@ -4,6 +4,9 @@
 
 #include "libcore/esdb.h"
 
+/* Reads the limit that was set for exactly this pattern; 0: there is none. */
+int es_size_limit_read(esdb *db, struct esdb_text pattern, uint64_t *max_size, struct esdb_error *err);
+
 /* Patterns such as "*" do not match the streams of links. */
 bool es_size_limit_matches(const struct esdb_size_limit *limit, struct esdb_text stream);
 

@@ -16,7 +16,6 @@
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
-#include "libcore/stream/pattern_rank.h"
 #include "libcore/subscription/system_events.h"
 
 #define TYPE "$archive-policy"
@@ -117,33 +116,45 @@ static int read_newest(esdb *db, struct esdb_text stream, struct es_archive_poli
     return rc;
 }
 
+/* After a failure, *out has the policies that were read before it. */
+static int load(esdb *db, const struct esdb_text *streams, size_t count, struct es_archive_policies *out,
+                struct esdb_error *err) {
+    const size_t size = sizeof(struct es_archive_policy);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = read_newest(db, streams[i], out, err);
+    const int listed = es_pattern_list_init(&out->patterns, out->in_force.at, out->in_force.len / size, size);
+    return rc < 0 ? rc : listed;
+}
+
 int es_archive_policies_load(esdb *db, struct es_archive_policies *out, struct esdb_error *err) {
     struct esdb_text *streams = NULL;
     size_t count = 0;
     *out = (struct es_archive_policies){0};
     int rc = es_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &count, err);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = read_newest(db, streams[i], out, err);
+    if (rc == 0)
+        rc = load(db, streams, count, out, err);
     free(streams);
     return rc < 0 ? es_fail(err, rc, "archive policies") : 0;
 }
 
+int es_archive_policies_load_one(esdb *db, struct esdb_text pattern, struct es_archive_policies *out,
+                                 struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text stream = fmt_name_join(room, FMT_POLICY_PREFIX, pattern);
+    *out = (struct es_archive_policies){0};
+    const int rc = load(db, &stream, 1, out, err);
+    return rc < 0 ? es_fail(err, rc, "archive policies") : 0;
+}
+
 void es_archive_policies_release(struct es_archive_policies *all) {
+    es_pattern_list_release(&all->patterns);
     es_buffer_release(&all->in_force);
     es_pool_release(&all->texts);
 }
 
 const struct es_archive_policy *es_archive_policy_of(const struct es_archive_policies *all, struct esdb_text stream) {
-    const struct es_archive_policy *best = NULL;
-    size_t highest = 0;
-    for (ES_EACH(es_archive_policy, p, all->in_force)) {
-        const size_t rank = es_pattern_rank(p->pattern, stream);
-        if (rank > highest) {
-            best = p;
-            highest = rank;
-        }
-    }
-    return best;
+    return es_pattern_list_find(&all->patterns, stream);
 }
 
 const struct es_archive_policy *es_archive_policy_at(const struct es_archive_policies *all, const char *directory) {

@@ -7,6 +7,7 @@
 
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
+#include "libcore/stream/pattern_list.h"
 
 struct es_archive_policy {
     struct esdb_text pattern;
@@ -18,6 +19,7 @@ struct es_archive_policy {
 /* All zero: none. */
 struct es_archive_policies {
     struct es_buffer in_force; /* struct es_archive_policy, in byte order of the patterns */
+    struct es_pattern_list patterns;
     struct es_pool texts;
 };
 
@@ -28,6 +30,9 @@ int es_archive_policy_withdraw(esdb *db, struct esdb_text pattern, struct esdb_e
 
 /* The caller releases *out in any case. */
 int es_archive_policies_load(esdb *db, struct es_archive_policies *out, struct esdb_error *err);
+/* The same for only the policy that was set for exactly this pattern, if there is one. */
+int es_archive_policies_load_one(esdb *db, struct esdb_text pattern, struct es_archive_policies *out,
+                                 struct esdb_error *err);
 void es_archive_policies_release(struct es_archive_policies *all);
 
 /* Returns the policy that applies to a stream, or NULL. */

@@ -1,0 +1,34 @@
+/* policy.h: retention policies limit the number and age of a stream's events. */
+#ifndef ES_RETENTION_POLICY_H
+#define ES_RETENTION_POLICY_H
+
+#include "libcore/index/time_cache.h"
+#include "libcore/stream/pattern_list.h"
+
+/* The policies of a store. All zero: none. */
+struct es_policies {
+    struct esdb_policy *all; /* as from esdb_policies(); owned */
+    size_t count;
+    struct es_buffer for_logs; /* a byte for each: 1 if it applies to streams that never had a snapshot */
+    struct es_pattern_list patterns;
+};
+
+/* Leaves *out empty after a failure. */
+int es_policies_load(esdb *db, struct es_policies *out, struct esdb_error *err);
+void es_policies_release(struct es_policies *p);
+
+/* Reads the policy that was set for exactly this pattern. Its limits are 0 if there is none. */
+int es_policy_read(esdb *db, struct esdb_text pattern, struct esdb_policy *out, struct esdb_error *err);
+
+/* Returns the policy that applies to a stream; NULL: none. */
+const struct esdb_policy *es_policy_of(const struct es_policies *p, struct esdb_text stream);
+
+/* Finds the version before which a stream can be cut so that its newest `keep` events remain. Erased events do not count.
+ * Of *s, only the name, the versions and the count are used. */
+int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err);
+
+/* Likewise finds the first version that exceeds neither limit of a policy. */
+int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
+                  struct es_time_cache *times, uint64_t *before, struct esdb_error *err);
+
+#endif
