@@ -8,6 +8,8 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/each.h"
+#include "libcore/base/hash_index.h"
+#include "libcore/base/number.h"
 #include "libcore/index/bookmark.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
@@ -32,6 +34,7 @@ struct taking {
     struct es_coverage hidden; /* with only_counts: the events that were not visible */
     struct esdb_text *names;   /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
     size_t name_count;
+    struct es_hash_index names_by_hash;
     struct esdb_error *err;
 };
 
@@ -191,14 +194,30 @@ static int close_stream(struct taking *t, struct esdb_text stream) {
     return es_pass_on(t->err, rc, &why);
 }
 
-/* Deletes a stream of which only a hash of the name is known. `closed`: "$closed:HASH". */
+static int load_names(struct taking *t) {
+    const int rc = es_stream_names(t->to, FMT_TEXT(""), &t->names, &t->name_count, t->err);
+    for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
+        if (fmt_is_system(t->names[i]))
+            continue;
+        if (es_hash_index_reserve(&t->names_by_hash) < 0)
+            return es_fail(t->err, -ENOMEM, "listing streams");
+        es_hash_index_add(&t->names_by_hash, (uint32_t)fmt_checksum(t->names[i].at, t->names[i].len), (uint32_t)i);
+    }
+    return rc;
+}
+
+/* Deletes a stream of which only a hash of the name is known: the first, if several have it. `closed`: "$closed:HASH". */
 static int close_hashed(struct taking *t, struct esdb_text closed) {
     char name[FMT_CLOSED_LEN];
-    int rc = t->names ? 0 : es_stream_names(t->to, FMT_TEXT(""), &t->names, &t->name_count, t->err);
-    for (size_t i = 0; rc == 0 && i < t->name_count; i++)
-        if (!fmt_is_system(t->names[i]) && fmt_text_equal(es_tombstones_hashed(t->names[i], name), closed))
-            return close_stream(t, t->names[i]);
-    return rc;
+    uint64_t hash;
+    uint32_t first = UINT32_MAX;
+    const int rc = t->names ? 0 : load_names(t);
+    if (rc < 0 || !es_subject_hash(closed, &hash))
+        return rc;
+    for (uint32_t at = (uint32_t)hash, i; es_hash_index_next(&t->names_by_hash, (uint32_t)hash, &at, &i);)
+        if (i < first && fmt_text_equal(es_tombstones_hashed(t->names[i], name), closed))
+            first = i;
+    return first == UINT32_MAX ? 0 : close_stream(t, t->names[first]);
 }
 
 static int take(struct taking *t, const struct esdb_event *e) {
@@ -225,6 +244,7 @@ static int take_all(struct taking *t) {
         rc = take(t, &e);
     esdb_cursor_close(c);
     free(t->names);
+    es_hash_index_release(&t->names_by_hash);
     return rc == ESDB_END ? 0 : rc;
 }
 
@@ -304,24 +324,37 @@ static int count_erasure(struct taking *t, struct esdb_text stream, const struct
     return rc;
 }
 
-/* A stream that is closed in `to` accepts no events. Of one that is not, nothing shows who wrote it. */
-static void count_closing(struct esdb_text stream, const struct es_tombstones *now, struct es_buffer *imports) {
-    uint64_t wanted, hash;
-    if (!es_subject_hash(stream, &wanted))
-        return;
-    for (size_t i = 0; i < now->slots; i++)
+/* Lists the hashes of the streams that are closed in `to`, in ascending order. */
+static int list_closed(const struct taking *t, struct es_buffer *hashes) {
+    struct es_tombstones *now = NULL;
+    uint64_t hash;
+    const int rc = es_tombstones_open(t->to, UINT64_MAX, &now, t->err);
+    for (size_t i = 0; rc == 0 && i < now->slots; i++)
         if (now->slot[i].name_len && now->slot[i].first_version == UINT64_MAX &&
-            es_subject_hash(es_tombstones_name(now, &now->slot[i]), &hash) && hash == wanted)
-            return;
+            es_subject_hash(es_tombstones_name(now, &now->slot[i]), &hash))
+            es_buffer_add(hashes, &hash, sizeof hash);
+    es_tombstones_close(now);
+    if (hashes->len > 0)
+        qsort(hashes->at, hashes->len / sizeof hash, sizeof hash, es_by_number);
+    return hashes->failed ? es_fail(t->err, -ENOMEM, "imports") : rc;
+}
+
+/* A stream that is closed in `to` accepts no events. Of one that is not, nothing shows who wrote it. */
+static void count_closing(struct esdb_text stream, const struct es_buffer *closed, struct es_buffer *imports) {
+    uint64_t hash;
+    if (!es_subject_hash(stream, &hash))
+        return;
+    if (closed->len > 0 && bsearch(&hash, closed->at, closed->len / sizeof hash, sizeof hash, es_by_number))
+        return;
     for (ES_EACH(import, i, *imports))
         i->erased++;
 }
 
 static int count_erasures(struct taking *t, struct es_buffer *imports) {
-    struct es_tombstones *now = NULL;
+    struct es_buffer closed = {0};
     struct esdb_event e;
     esdb_cursor *c = NULL;
-    int rc = es_tombstones_open(t->to, UINT64_MAX, &now, t->err);
+    int rc = list_closed(t, &closed);
     if (rc == 0)
         rc = es_open_erasures(t->from, 0, &c, t->err);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, t->err)) == 0) {
@@ -330,10 +363,10 @@ static int count_erasures(struct taking *t, struct es_buffer *imports) {
         if (es_erased_event_read(&e, &x))
             rc = count_erasure(t, stream, &x, imports);
         else if (fmt_text_is(e.event_type, fmt_tombstone_type(FMT_TOMBSTONE_CLOSED)))
-            count_closing(stream, now, imports);
+            count_closing(stream, &closed, imports);
     }
     esdb_cursor_close(c);
-    es_tombstones_close(now);
+    es_buffer_release(&closed);
     return rc == ESDB_END ? 0 : rc;
 }
 
