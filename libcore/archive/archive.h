@@ -56,6 +56,7 @@ struct esdb_archive {
     int dir;       /* -1: does not exist yet, or a command is used */
     bool own;      /* the store's own folder, in which other users may create links */
     bool writable;
+    bool is_synced_later;       /* whoever creates folders directly in `dir` syncs it afterwards */
     struct es_lock_file lock;   /* in dir, if writable */
     esdb_archive *next;         /* in db->archives */
     esdb_archive *companion;    /* owned: the rest of a chain (archive_policy_places.h) */
@@ -121,6 +122,9 @@ void es_archive_unlock(esdb_archive *a);
 /* Calls fn for every name, in no particular order. Not all of them need be keys. In a place that is open for writing, also
  * removes what interrupted writes have left. */
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
+/* The same, but may leave out the names that are not of these streams. No stream may be given twice. */
+int es_archive_keys_of(esdb_archive *a, const struct esdb_text *streams, size_t count,
+                       int (*fn)(void *context, const char *key), void *context, struct esdb_error *err);
 
 /* ---- manifests ---- */
 
@@ -178,9 +182,9 @@ typedef int (*es_archive_take)(void *context, const struct esdb_event *e, struct
 int es_archive_load(esdb_archive *a, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
                     struct esdb_error *err);
 
-/* The same for an open file that claims to have that key. */
-int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
-                         struct esdb_error *err);
+/* The same for an open file that claims to have that key. The helper goes on running for the next one. */
+int es_archive_load_file(struct es_tar_helper *helper, int fd, const char *key, es_archive_take fn, void *context,
+                         struct es_archive_manifest *m, struct esdb_error *err);
 
 /* Reads only the manifest. Nothing has verified it, since only the events can. */
 int es_archive_load_manifest(esdb_archive *a, const char *key, struct es_archive_manifest *m, struct esdb_error *err);
@@ -311,7 +315,7 @@ struct es_missed {
 
 struct es_archive_notes {
     struct es_buffer places;    /* struct es_archive_place */
-    struct es_buffer deletions; /* struct es_archive_deletion */
+    struct es_buffer deletions; /* struct es_archive_deletion, by stream and position */
     struct es_buffer moved_out; /* struct es_archive_deletion: versions that have left the store's own folder */
     struct es_buffer reaches;   /* struct es_archive_reach: the latest of each node and place */
     uint64_t count;             /* of records */
@@ -323,6 +327,10 @@ struct es_archive_notes {
 /* Reads all records. After a failure, *out has those before it. The caller releases *out in any case. */
 int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err);
 void es_archive_notes_release(struct es_archive_notes *n);
+
+/* Returns the deletions of one stream, and sets their number. */
+const struct es_archive_deletion *es_archive_deletions_of(const struct es_archive_notes *n, uint64_t stream,
+                                                          size_t *count);
 
 /* Returns NULL after the last one. */
 struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth);

@@ -7,6 +7,8 @@
 
 struct listing {
     struct es_stream_filter *streams; /* NULL: all */
+    struct esdb_text *given;          /* the streams, if all are given by name; owned */
+    size_t given_count;
     struct es_pool *names;
     struct es_buffer archives;
     struct es_listed_archive latest;
@@ -38,14 +40,18 @@ static int by_stream_and_version(const void *a, const void *b) {
 static int list_member(void *context, esdb_archive *member, struct esdb_error *err) {
     struct listing *l = context;
     l->latest.location = member;
-    return es_archive_keys(member, add_key, l, err);
+    return l->given ? es_archive_keys_of(member, l->given, l->given_count, add_key, l, err)
+                    : es_archive_keys(member, add_key, l, err);
 }
 
 int es_archive_catalog_load(esdb_archive *a, enum es_location_kind last, struct es_stream_filter *streams,
                             struct es_archive_catalog *out, struct esdb_error *err) {
     *out = (struct es_archive_catalog){0};
     struct listing l = {.streams = streams, .names = &out->names};
+    if (streams && es_stream_filter_names(streams, &l.given, &l.given_count) < 0)
+        return es_fail(err, -ENOMEM, "archives");
     const int rc = es_archive_each_member(a, last, list_member, &l, err);
+    free(l.given);
     out->archives = (struct es_listed_archive *)(void *)l.archives.at;
     out->count = l.archives.len / sizeof *out->archives;
     if (out->count > 0)

@@ -104,12 +104,12 @@ static bool excuses_gap(const struct check *c, const struct es_archive_deletion 
 /* Like find_gap(), but skips what a deletion excuses, and the events before the fork in an abandoned archive. */
 static bool find_missing(const struct check *c, struct esdb_text stream, struct esdb_text erased, uint64_t *first,
                          uint64_t *last) {
-    const struct es_archive_deletion *d = (const struct es_archive_deletion *)(const void *)c->notes.deletions.at;
-    const size_t count = c->notes.deletions.len / sizeof *d;
     const uint64_t name = es_origin_name(c->a->db->settings.user.store_id, stream), end = *last;
+    size_t count;
+    const struct es_archive_deletion *d = es_archive_deletions_of(&c->notes, name, &count);
     while (find_gap(c, stream, erased, first, last)) {
         size_t i = 0;
-        while (i < count && (d[i].stream != name || d[i].from > *first || d[i].to < *first || !excuses_gap(c, &d[i])))
+        while (i < count && (d[i].from > *first || d[i].to < *first || !excuses_gap(c, &d[i])))
             i++;
         if (i == count && c->trusts_keys)
             return true;

@@ -29,7 +29,7 @@ static int inspect(esdb_archive *a, const struct es_archive_entry *e, int fd, bo
                                                       : es_erased_events(a->db, ES_ARCHIVE_STREAM(e), &x.erasures, err);
     if (rc == 0)
         rc = fd < 0 ? es_archive_load(a, e->key, look, &x, &m, err)
-                    : es_archive_load_file(fd, e->key, look, &x, &m, err);
+                    : es_archive_load_file(&a->unpacker, fd, e->key, look, &x, &m, err);
     enum es_archive_owner owner;
     if (rc == 0 && (rc = es_archive_decide_owner(a->db, &m, &owner, err)) == 0 && owner != ES_ARCHIVE_OWN)
         rc = es_fail(err, ESDB_EHISTORY, "%s: belongs to another store, or to another history of this one", e->key);

@@ -179,13 +179,7 @@ static int insert_range(struct es_coverage *c, struct range added, struct esdb_e
 
 /* ---- what the log says ---- */
 
-static const struct es_archive_deletion *deletions_of(const struct es_archive_rules *r, size_t *count) {
-    *count = r->notes.deletions.len / sizeof(struct es_archive_deletion);
-    return (const struct es_archive_deletion *)(const void *)r->notes.deletions.at;
-}
-
 int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out, struct esdb_error *err) {
-    size_t count;
     *out = (struct es_archive_rules){.db = db};
     int rc = es_tombstones_open(db, end, &out->tombstones, err);
     if (rc == 0 && out->tombstones->damage.code != 0) /* an erasure may be unknown */
@@ -194,7 +188,7 @@ int es_archive_rules_before(esdb *db, uint64_t end, struct es_archive_rules *out
         rc = es_archive_notes_load(db, &out->notes, err);
     if (rc < 0)
         return rc;
-    for (const struct es_archive_deletion *d = deletions_of(out, &count); count-- > 0; d++) {
+    for (ES_EACH(es_archive_deletion, d, out->notes.deletions)) {
         if (d->position >= end)
             continue;
         es_coverage_put(&out->deleted, d->stream, d->from, d->to);
@@ -248,8 +242,8 @@ bool es_archive_is_deleted(const struct es_archive_rules *r, const struct es_arc
     size_t count;
     if (skip_covered(&r->expired, name, e->from) > e->to)
         return true;
-    for (const struct es_archive_deletion *d = deletions_of(r, &count); count-- > 0; d++) {
-        if (!d->has_copies || d->stream != name || e->from < d->from || e->from > d->to || e->to > d->copies_to)
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(&r->notes, name, &count); count-- > 0; d++) {
+        if (!d->has_copies || e->from < d->from || e->from > d->to || e->to > d->copies_to)
             continue;
         const uint64_t erased_outside =
             count_erased(r, ES_ARCHIVE_STREAM(e), d->from, d->copies_to) - es_archive_count_erased(r, e);

@@ -34,18 +34,30 @@ static bool has_any_expired(const struct es_archive_notes *notes) {
 
 /* ---- planning ---- */
 
+#define SMALL_ARCHIVE (64u << 10) /* bytes of events that are read sooner than a cancelled helper is replaced */
+
 enum verdict { KEPT, YOUNG, OLD };
 
 struct reading {
     struct es_archive_manifest manifest;
     uint64_t before_us;
+    bool is_young;
+    size_t bytes;
 };
 
 /* The manifest is not verified yet, but its word is enough to keep an archive. */
 static int stop_if_young(void *context, const struct esdb_event *e, struct esdb_text line, struct esdb_error *err) {
-    const struct reading *r = context;
-    (void)line, (void)err;
-    return r->manifest.last_epoch_us >= r->before_us || e->epoch_us >= r->before_us ? -ECANCELED : 0;
+    struct reading *r = context;
+    (void)err;
+    r->is_young |= r->manifest.last_epoch_us >= r->before_us || e->epoch_us >= r->before_us;
+    r->bytes += line.len;
+    return r->is_young && r->bytes > SMALL_ARCHIVE ? -ECANCELED : 0;
+}
+
+/* -ECANCELED: the archive is young, whatever the rest of it holds. */
+static int read_unless_young(esdb_archive *a, const char *key, struct reading *r, struct esdb_error *err) {
+    const int rc = es_archive_load(a, key, stop_if_young, r, &r->manifest, err);
+    return r->is_young ? -ECANCELED : rc;
 }
 
 /* Adds an old archive to x->of_other_history, or to x->old if it may expire. Returns a verdict, or an error that does not concern
@@ -58,7 +70,7 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
         x->follows_policies && !es_archive_is_named_by_policy(x->location, &x->policies, ES_ARCHIVE_STREAM(e));
     if (is_spared && x->has_spared)
         return KEPT;
-    const int rc = es_archive_load(x->location, e->key, stop_if_young, &r, &r.manifest, &why);
+    const int rc = read_unless_young(x->location, e->key, &r, &why);
     const bool is_read = rc == 0 || rc == -ECANCELED;
     enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
     const int decided = is_read ? es_archive_decide_owner(x->location->db, m, &owner, err) : 0;

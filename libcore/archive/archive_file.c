@@ -505,14 +505,11 @@ int es_archive_unpack(const struct es_archive_reading *r, struct es_archive_mani
     return rc == 0 ? unpack(&u, err) : rc;
 }
 
-int es_archive_load_file(int fd, const char *key, es_archive_take fn, void *context, struct es_archive_manifest *m,
-                         struct esdb_error *err) {
-    struct es_tar_helper helper = {0};
+int es_archive_load_file(struct es_tar_helper *helper, int fd, const char *key, es_archive_take fn, void *context,
+                         struct es_archive_manifest *m, struct esdb_error *err) {
     const struct es_archive_reading r = {
-        .key = key, .name = key, .fd = fd, .helper = &helper, .take = fn, .context = context};
-    const int rc = es_archive_unpack(&r, m, err);
-    es_tar_helper_release(&helper);
-    return rc;
+        .key = key, .name = key, .fd = fd, .helper = helper, .take = fn, .context = context};
+    return es_archive_unpack(&r, m, err);
 }
 
 void es_archive_report_damage(const esdb_archive *a, const char *key, struct esdb_error *err) {

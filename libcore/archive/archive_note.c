@@ -257,6 +257,32 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     return 0;
 }
 
+static int by_stream_and_position(const void *a, const void *b) {
+    const struct es_archive_deletion *x = a, *y = b;
+    int order = es_by_number(&x->stream, &y->stream);
+    if (order == 0)
+        order = es_by_number(&x->position, &y->position);
+    return order ? order : es_by_number(&x->from, &y->from);
+}
+
+const struct es_archive_deletion *es_archive_deletions_of(const struct es_archive_notes *n, uint64_t stream,
+                                                          size_t *count) {
+    const struct es_archive_deletion *all = (const void *)n->deletions.at;
+    const size_t total = n->deletions.len / sizeof *all;
+    size_t low = 0, high = total;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (all[middle].stream < stream)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *count = 0;
+    while (low + *count < total && all[low + *count].stream == stream)
+        ++*count;
+    return *count > 0 ? all + low : NULL;
+}
+
 int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err) {
     const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
     struct esdb_event e;
@@ -268,7 +294,11 @@ int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_er
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         rc = take_record(out, &e);
     esdb_cursor_close(c);
-    return rc == ESDB_END ? es_expired_ranges_load(db, &out->deletions, err) : es_fail(err, rc, "%s", db->path);
+    rc = rc == ESDB_END ? es_expired_ranges_load(db, &out->deletions, err) : es_fail(err, rc, "%s", db->path);
+    const size_t size = sizeof(struct es_archive_deletion);
+    if (out->deletions.len > 0)
+        qsort(out->deletions.at, out->deletions.len / size, size, by_stream_and_position);
+    return rc;
 }
 
 void es_archive_notes_release(struct es_archive_notes *n) {

@@ -54,8 +54,8 @@ static int own_like_store(const esdb *db, int dir) {
     return rc < 0 ? rc : es_own_directory_like(dir, &st);
 }
 
-/* Creates a folder durably, with the store's owner and mode, and opens it. An existing one is just opened. */
-static int make_folder(const esdb_archive *a, int parent, const char *name) {
+/* Creates a folder with the store's owner and mode, and opens it. An existing one is just opened. */
+static int make_folder(const esdb_archive *a, int parent, const char *name, bool syncs_parent) {
     int rc = es_mkdirat(parent, name, 0700);
     if (rc < 0 && rc != -EEXIST)
         return rc;
@@ -63,7 +63,7 @@ static int make_folder(const esdb_archive *a, int parent, const char *name) {
     if (fd < 0 || rc == -EEXIST)
         return fd;
     rc = a->own ? own_like_store(a->db, fd) : es_adopt_directory(a->db, fd);
-    if (rc == 0)
+    if (rc == 0 && syncs_parent)
         rc = es_fsync(parent);
     if (rc < 0)
         es_close(&fd);
@@ -86,7 +86,7 @@ static int make_named(const esdb_archive *a) {
         name = path;
         parent = es_open_directory(".");
     }
-    int fd = parent < 0 ? parent : make_folder(a, parent, name);
+    int fd = parent < 0 ? parent : make_folder(a, parent, name, true);
     es_close(&parent);
     free(path);
     return fd;
@@ -100,7 +100,7 @@ static int open_folder(const esdb_archive *a, bool make) {
         return fd;
     if (a->own && es_has_lost_contents(a->db))
         return -ESTALE;
-    fd = a->own ? make_folder(a, a->db->dir, ES_ARCHIVE_FOLDER) : make_named(a);
+    fd = a->own ? make_folder(a, a->db->dir, ES_ARCHIVE_FOLDER, true) : make_named(a);
     return fd == -ELOOP ? -ENOLINK : fd;
 }
 
@@ -348,7 +348,7 @@ static int open_key_folder(const esdb_archive *a, const char *key, bool make, co
     const char *slash;
     for (*name = key; dir >= 0 && (slash = strchr(*name, '/')); *name = slash + 1) {
         snprintf(part, sizeof part, "%.*s", (int)(slash - *name), *name);
-        int next = make ? make_folder(a, dir, part) : es_opendirat(dir, part);
+        int next = make ? make_folder(a, dir, part, !a->is_synced_later || *name != key) : es_opendirat(dir, part);
         es_close(&dir);
         dir = next;
     }
@@ -576,12 +576,49 @@ static int list_command(struct walk *w, struct esdb_error *err) {
     return rc < 0 ? es_fail(err, rc, "%s", w->a->where) : 0;
 }
 
+static int report_listing(const esdb_archive *a, int rc, struct esdb_error *err) {
+    if (rc == -ELOOP)
+        return es_fail(err, ESDB_EDENIED, "%s: contains a symbolic link in place of a stream's directory", a->where);
+    return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
+}
+
 int es_archive_keys(esdb_archive *a, int (*fn)(void *context, const char *key), void *context, struct esdb_error *err) {
     struct walk w = {.a = a, .fn = fn, .context = context};
     if (a->command)
         return list_command(&w, err);
-    int rc = a->dir < 0 ? 0 : es_list_dir(a->dir, ".", on_folder, &w);
-    if (rc == -ELOOP)
-        return es_fail(err, ESDB_EDENIED, "%s: contains a symbolic link in place of a stream's directory", a->where);
-    return rc < 0 ? es_fail(err, rc, "%s", a->where) : 0;
+    return report_listing(a, a->dir < 0 ? 0 : es_list_dir(a->dir, ".", on_folder, &w), err);
+}
+
+/* Where case is ignored, only the list of all folders shows whether this one is the stream's own, or that of a similar name. */
+static bool has_unambiguous_folder(const esdb_archive *a, struct esdb_text stream) {
+    char other_case[FMT_ARCHIVE_KEY_ROOM];
+    struct stat st;
+    bool has_letter = false;
+    if (stream.len == 0 || stream.len > FMT_STREAM_NAME_MAX)
+        return false;
+    fmt_archive_folder(stream, other_case);
+    for (char *c = other_case; *c; c++)
+        if ((*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z')) {
+            *c ^= 'a' - 'A';
+            has_letter = true;
+        }
+    return !has_letter || es_fstatat(a->dir, other_case, &st) == -ENOENT;
+}
+
+int es_archive_keys_of(esdb_archive *a, const struct esdb_text *streams, size_t count,
+                       int (*fn)(void *context, const char *key), void *context, struct esdb_error *err) {
+    struct walk w = {.a = a, .fn = fn, .context = context};
+    bool needs_all = a->command || a->writable || a->dir < 0;
+    for (size_t i = 0; !needs_all && i < count; i++)
+        needs_all = !has_unambiguous_folder(a, streams[i]);
+    if (needs_all)
+        return es_archive_keys(a, fn, context, err);
+
+    for (size_t i = 0; i < count; i++) {
+        fmt_archive_folder(streams[i], w.path);
+        const int rc = es_list_all(a->dir, w.path, on_file, &w);
+        if (rc != 0 && rc != -ENOTDIR && rc != -ENOENT)
+            return report_listing(a, rc, err);
+    }
+    return 0;
 }

@@ -29,11 +29,13 @@ static bool has_left_log(esdb *db, const struct es_archive_manifest *m) {
            m->from < tombstones.truncated_before;
 }
 
-int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err) {
+int es_archive_check_source(esdb_archive *own, const char *key, int fd, uint64_t *last_position,
+                            struct esdb_error *err) {
+    esdb *db = own->db;
     struct es_archive_manifest m;
     enum es_archive_owner owner;
     es_drop_cache(fd);
-    int rc = es_archive_load_file(fd, key, NULL, NULL, &m, err);
+    int rc = es_archive_load_file(&own->unpacker, fd, key, NULL, NULL, &m, err);
     if (rc == 0 && !es_archive_is_of(db, &m) && has_left_log(db, &m))
         rc = es_fail(err, ESDB_ECORRUPT, "%s: belongs to another store", key);
     if (rc == 0)

@@ -31,7 +31,8 @@ esdb_archive *es_archive_tally_list(struct es_archive_tally *t, struct es_buffer
 
 /* Reads a whole archive of the store from the disk, and sets the position of its last event (0: it is not this
  * history's). ESDB_ECORRUPT: it is damaged, or a file of another store or history has taken its place. */
-int es_archive_check_source(esdb *db, const char *key, int fd, uint64_t *last_position, struct esdb_error *err);
+int es_archive_check_source(esdb_archive *own, const char *key, int fd, uint64_t *last_position,
+                            struct esdb_error *err);
 
 /* These note that a file of the store was taken, or that it cannot be. */
 void es_archive_tally_take(struct es_archive_tally *t, const char *key);

@@ -62,7 +62,8 @@ struct filling {
     const struct es_backup_source *from;
     const char *path;
     int dir;
-    int folder;                           /* in `dir`, of the latest archive; -1: none */
+    int top;                              /* the archive folder in `dir`; negative: it is not needed yet */
+    int folder;                           /* in `top`, of the latest archive; -1: none */
     char folder_path[PATH_MAX];           /* of that */
     int old;                              /* the archive folder of the earlier backup; negative: none */
     const struct es_backup_manifest *was; /* of that backup */
@@ -83,19 +84,24 @@ static int leave_folder(struct filling *f) {
     return rc;
 }
 
-/* Makes f->folder the one in which an archive belongs, and sets *name to that of its file. */
+/* Makes f->folder the one in which an archive belongs, and sets *name to that of its file. Nobody uses the backup before it is
+ * complete, so one sync of f->top serves all streams. */
 static int enter_folder(struct filling *f, const char *key, const char **name) {
-    const esdb_archive backup = {.db = f->from->db, .dir = f->dir};
     char path[PATH_MAX];
     *name = strrchr(key, '/') + 1;
-    snprintf(path, sizeof path, ES_ARCHIVE_FOLDER "/%.*s", (int)(*name - key), key);
+    snprintf(path, sizeof path, "%.*s", (int)(*name - key), key);
     if (f->folder >= 0 && strcmp(path, f->folder_path) == 0)
         return 0;
     int rc = leave_folder(f);
     if (rc < 0)
         return rc;
     memcpy(f->folder_path, path, strlen(path) + 1);
-    f->folder = es_archive_make_folders(&backup, path);
+    if (f->top < 0)
+        f->top = es_archive_make_folders(&(esdb_archive){.db = f->from->db, .dir = f->dir}, ES_ARCHIVE_FOLDER "/");
+    if (f->top < 0)
+        return f->top;
+    f->folder =
+        es_archive_make_folders(&(esdb_archive){.db = f->from->db, .dir = f->top, .is_synced_later = true}, path);
     return f->folder < 0 ? f->folder : 0;
 }
 
@@ -175,7 +181,8 @@ int es_refuse_unknown_archives(int old, const struct es_backup_manifest *was, co
 
 int es_backup_archive_folder(struct es_backup_source *s, int dir, int old, const struct es_backup_manifest *was,
                              const char *path, struct esdb_error *err) {
-    struct filling f = {.from = s, .path = path, .dir = dir, .folder = -1, .old = -ENOENT, .was = was, .err = err};
+    struct filling f = {
+        .from = s, .path = path, .dir = dir, .top = -1, .folder = -1, .old = -ENOENT, .was = was, .err = err};
     int rc = 0;
     if (old >= 0) {
         f.old = es_opendirat(old, ES_ARCHIVE_FOLDER);
@@ -186,7 +193,10 @@ int es_backup_archive_folder(struct es_backup_source *s, int dir, int old, const
         rc = es_backup_archives(s, &sink, err);
     if (rc == 0)
         rc = leave_folder(&f);
+    if (rc == 0 && f.top >= 0)
+        rc = es_fsync(f.top);
     es_close(&f.folder);
+    es_close(&f.top);
     es_close(&f.old);
     es_buffer_release(&f.earlier);
     return rc < 0 ? fail(&f, rc, "") : 0;

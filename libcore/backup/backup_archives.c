@@ -22,7 +22,7 @@ static int add_to_manifest(struct taking *t, const struct es_backup_archive *a) 
 }
 
 /* Returns 1 and completes *a if the backup has the file now, or 0 if it was left out. */
-static int copy_or_reuse(struct taking *t, const char *key, int fd, struct es_backup_archive *a) {
+static int copy_or_reuse(struct taking *t, esdb_archive *own, const char *key, int fd, struct es_backup_archive *a) {
     const struct es_archive_sink *sink = t->sink;
     const struct es_backup_archive *was = sink->was ? es_manifest_find_archive(sink->was, key) : NULL;
     struct esdb_error why = {0};
@@ -33,7 +33,7 @@ static int copy_or_reuse(struct taking *t, const char *key, int fd, struct es_ba
         if (kept != 0 && kept != ES_COPY_UNREADABLE)
             return kept;
     }
-    if (es_archive_check_source(t->from->db, key, fd, &last_position, &why) < 0) {
+    if (es_archive_check_source(own, key, fd, &last_position, &why) < 0) {
         es_archive_tally_refuse(&t->tally, key, why.text);
         return 0;
     }
@@ -45,14 +45,14 @@ static int copy_or_reuse(struct taking *t, const char *key, int fd, struct es_ba
     return rc < 0 ? es_fail(t->err, rc, "%s", key) : 1;
 }
 
-static int take_file(struct taking *t, const char *key, int fd) {
+static int take_file(struct taking *t, esdb_archive *own, const char *key, int fd) {
     struct stat st;
     int rc = es_fstat_with_times(fd, &st);
     if (rc < 0)
         return es_fail(t->err, rc, "%s", key);
     struct es_backup_archive a = {
         .key = fmt_checksum(key, strlen(key)), .size = (uint64_t)st.st_size, .identity = es_file_identity(key, &st)};
-    rc = copy_or_reuse(t, key, fd, &a);
+    rc = copy_or_reuse(t, own, key, fd, &a);
     if (rc != 1)
         return rc;
     es_archive_tally_take(&t->tally, key);
@@ -67,7 +67,7 @@ static int take_listed(struct taking *t, esdb_archive *own, struct esdb_text key
         int fd = -1;
         const int opened = es_archive_get(own, e.key, &fd, &why);
         if (opened == 0)
-            rc = take_file(t, e.key, fd);
+            rc = take_file(t, own, e.key, fd);
         else if (opened == ESDB_ENOTFOUND)
             t->tally.is_overtaken = true;
         else

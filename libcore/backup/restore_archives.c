@@ -79,7 +79,7 @@ static int copy_beginning(struct source *s, struct esdb_error *err) {
         rc = es_fail(err, -ENOMEM, "%s", s->key);
     es_archive_manifest_release(&s->m);
     if (rc == 0)
-        rc = es_archive_load_file(s->fd, s->key, add_event, s, &s->m, err);
+        rc = es_archive_load_file(&s->folder->unpacker, s->fd, s->key, add_event, s, &s->m, err);
     if (rc == 0) {
         m->history = es_archive_history_at(db, m->last_position);
         m->is_lz4 = s->m.is_lz4;
@@ -138,7 +138,7 @@ static int take_one(struct es_restored_archives *x, esdb_archive *from, esdb_arc
     struct esdb_error why = {0};
     int rc = es_archive_get(from, key, &s.fd, &why);
     if (rc == 0)
-        rc = es_archive_load_file(s.fd, key, note_event, &s, &s.m, &why);
+        rc = es_archive_load_file(&to->unpacker, s.fd, key, note_event, &s, &s.m, &why);
     if (rc == 0) {
         rc = x->stop == UINT64_MAX ? copy_whole(&s, err) : copy_until_stop(&s, err);
         if (rc == 0 && s.before > 0 && es_archive_check_history(x->from, key, &s.m, &why) < 0)
@@ -189,7 +189,7 @@ static int take_if_skipped(struct es_restored_archives *x, esdb_archive *from, e
     struct es_coverage skipped = {0};
     int rc = es_archive_get(from, e->key, &s.fd, err);
     if (rc == 0)
-        rc = es_archive_load_file(s.fd, e->key, NULL, NULL, &s.m, err);
+        rc = es_archive_load_file(&to->unpacker, s.fd, e->key, NULL, NULL, &s.m, err);
     if (rc == 0)
         rc = es_archive_fork_find(x->from, &s.m, &fork, err);
     if (rc == 0)
@@ -384,9 +384,9 @@ static int give_up_like_source(struct es_restored_archives *x, const struct es_a
         absent.from = unwanted_before;
     }
     const uint64_t name = es_origin_name(x->to->settings.user.store_id, stream);
-    for (ES_EACH(es_archive_deletion, d, source->notes.deletions))
-        if (rc == 0 && d->stream == name)
-            rc = give_up(x, &absent, d->from, d->to, true, err);
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(&source->notes, name, &count);
+         rc == 0 && count-- > 0; d++)
+        rc = give_up(x, &absent, d->from, d->to, true, err);
     /* The erasures that were not repeated. They were named as such. A link notes its erased copies only when its archives
      * leave them out, so those are in no location. */
     for (const struct es_version_range *r = es_tombstones_ranges(source->tombstones, stream, &count); count-- > 0; r++)

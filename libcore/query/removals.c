@@ -171,6 +171,13 @@ static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
            r->first_epoch_us <= q->until_us;
 }
 
+/* Returns the "$meta:" stream of the only stream that the filter names. Its `at` is NULL if there is no such stream. */
+static struct esdb_text only_meta_stream(const struct es_stream_filter *f, char room[FMT_NAME_ROOM]) {
+    if (f->flags & (ESDB_ALL | ESDB_REGEX) || f->stream_count != 1 || !f->streams[0].literal)
+        return fmt_text(NULL);
+    return fmt_name_join(room, FMT_META_PREFIX, (struct esdb_text){f->streams[0].text, f->streams[0].len});
+}
+
 int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err) {
@@ -180,6 +187,13 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
     records.types = &type;
     records.type_count = 1;
     records.to_position = to;
+
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text meta = only_meta_stream(streams, room);
+    if (meta.at) {
+        records.streams = &meta;
+        records.flags |= ESDB_LITERAL;
+    }
     return es_removals_among(db, &records, streams, q, fn, context, err);
 }
 

@@ -115,7 +115,7 @@ static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own,
     enum es_archive_owner owner;
     int rc = es_draft_begin(&c.draft, own, ES_ARCHIVE_STREAM(e), &why);
     if (rc == 0)
-        rc = es_archive_load_file(fd, e->key, take_event, &c, &c.old, &why);
+        rc = es_archive_load_file(&own->unpacker, fd, e->key, take_event, &c, &c.old, &why);
     if (rc == ESDB_ECORRUPT)
         es_fail(err, rc, "the backup's copy is damaged, too");
     if (rc == 0)

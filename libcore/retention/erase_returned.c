@@ -44,8 +44,9 @@ static int save_returned(esdb *db, const struct returned *r, struct esdb_error *
 static uint64_t find_giving_up(const esdb *db, const struct es_archive_notes *notes, const struct es_archive_entry *e) {
     const uint64_t stream = es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
     uint64_t position = 0;
-    for (ES_EACH(es_archive_deletion, d, notes->deletions))
-        if (!d->has_copies && d->stream == stream && d->from <= e->to && d->to >= e->from && d->position > position)
+    size_t count;
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(notes, stream, &count); count-- > 0; d++)
+        if (!d->has_copies && d->from <= e->to && d->to >= e->from && d->position > position)
             position = d->position;
     return position;
 }

@@ -52,8 +52,8 @@ static bool is_in_last_segment(const struct job *j, const struct es_file_part *p
 }
 
 /* Reads all parts of an archive, and unpacks it: earlier versions sent archives without checking them. */
-static int verify_archive(const struct job *j, struct es_file_part *first, struct es_buffer *content,
-                          struct esdb_error *err) {
+static int verify_archive(const struct job *j, struct es_tar_helper *helper, struct es_file_part *first,
+                          struct es_buffer *content, struct esdb_error *err) {
     const struct es_file_part *end = es_file_parts_end(j->m, first);
     struct es_scratch file = ES_SCRATCH_NONE;
     struct es_archive_manifest m = {0};
@@ -69,7 +69,7 @@ static int verify_archive(const struct job *j, struct es_file_part *first, struc
     if (rc == 0 && is_whole)
         rc = es_scratch_flush(&file, &why);
     if (rc == 0 && is_whole)
-        rc = es_archive_load_file(file.fd, es_file_part_archive(j->m, first), NULL, NULL, &m, &why);
+        rc = es_archive_load_file(helper, file.fd, es_file_part_archive(j->m, first), NULL, NULL, &m, &why);
     es_archive_manifest_release(&m);
     es_scratch_release(&file);
     if (rc != ESDB_ECORRUPT)
@@ -79,9 +79,10 @@ static int verify_archive(const struct job *j, struct es_file_part *first, struc
     return 0;
 }
 
-static int fetch_part(const struct job *j, struct es_file_part *p, struct es_buffer *content, struct esdb_error *err) {
+static int fetch_part(const struct job *j, struct es_tar_helper *helper, struct es_file_part *p,
+                      struct es_buffer *content, struct esdb_error *err) {
     if (j->dir < 0 && es_file_part_archive(j->m, p))
-        return p->object.offset == 0 ? verify_archive(j, p, content, err) : 0;
+        return p->object.offset == 0 ? verify_archive(j, helper, p, content, err) : 0;
     const char *path = ES_PATH(j->m, p);
     int rc = es_target_get(j->t, &p->object, true, content, err);
     if (rc == 0 && j->dir >= 0)
@@ -100,14 +101,16 @@ static void *work(void *context) {
     assert(end <= j->count);
 
     struct es_buffer content = {0};
+    struct es_tar_helper helper = {0};
     for (size_t i = end; i > first && !j->has_failed; i--) {
         struct es_file_part *p = j->wanted[i - 1];
-        if (fetch_part(j, p, &content, &w->why) < 0)
+        if (fetch_part(j, &helper, p, &content, &w->why) < 0)
             j->has_failed = true;
         j->done += p->object.size;
         if (!w->has_thread) /* only the caller's thread may call back */
             j->t->progress(j->t->context, j->done, j->total);
     }
+    es_tar_helper_release(&helper);
     es_buffer_release(&content);
     return NULL;
 }

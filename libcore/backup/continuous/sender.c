@@ -341,7 +341,7 @@ static int open_archive(struct pass *p, esdb_archive *own, const char *key, stru
     /* A good copy may be put back with the same inode and time of modification. */
     const uint64_t version = fmt_fold(f->identity, fmt_checksum(&st.st_ctim, sizeof st.st_ctim));
     if (!is_known_damaged(p->s, version)) {
-        rc = es_archive_check_source(p->db, key, f->fd, &last_position, &why);
+        rc = es_archive_check_source(own, key, f->fd, &last_position, &why);
         if (rc != ESDB_ECORRUPT)
             return es_pass_on(err, rc, &why);
         es_buffer_add(&p->s->damaged, &version, sizeof version);
