@@ -11,6 +11,7 @@
 #define EVENT_SHARE 16
 #define PAGE_SHARE 4
 #define BLOCK_SHARE 2
+#define SAMPLE_SHARE 8 /* less than this share of a range says too little about the sizes of its events */
 
 #define PAGE 4096u
 #define RANGE_MIN 64u     /* events; fewer are walked before an index is open */
@@ -33,6 +34,9 @@ static bool set_limits(struct es_matches *m, uint64_t bytes) {
     const uint64_t range = m->to - m->from, units = bytes / unit_size(seg) + 1;
     m->events_left = (int64_t)MIN(range / EVENT_SHARE, PLACES_MAX);
     m->units_left = (int64_t)(units * range / m->view.events / (seg->is_compressed ? BLOCK_SHARE : PAGE_SHARE));
+    m->range = range;
+    m->unit_share = (uint64_t)m->units_left;
+    m->long_units = 0;
     m->unit_count = units;
     m->units = calloc(units, 1);
     return m->units != NULL;
@@ -46,6 +50,13 @@ static bool count_unit(struct es_matches *m, struct es_event_place place) {
     m->units_left -= !m->units[unit];
     m->units[unit] = true;
     return m->units_left >= 0;
+}
+
+/* No index says how long an event is, so its other pages or blocks are counted once it was read. False: at this rate, the walk wins. */
+static bool count_length(struct es_matches *m, const struct fmt_event *e) {
+    const uint64_t passed = MAX(m->range - (m->to - m->from), m->range / SAMPLE_SHARE);
+    m->long_units += e->event_len / unit_size(m->view.seg);
+    return m->long_units * m->range <= m->unit_share * passed;
 }
 
 /* ---- a sealed index: the names are sorted, so a pattern's literal beginning selects a range of them ---- */
@@ -158,7 +169,7 @@ static bool next_sealed(struct es_matches *m, struct fmt_event *out) {
         approach(m, place.ordinal);
         if (m->next < place_count(m))
             es_window_expect(&m->window, place, places_of(m)[m->next]);
-        return es_view_read_at(&m->view, place, &m->window, out, NULL) == 0;
+        return es_view_read_at(&m->view, place, &m->window, out, NULL) == 0 && count_length(m, out);
     }
     pass(m, m->to - m->from);
     return false;
@@ -237,7 +248,7 @@ static bool next_live(struct es_matches *m, struct fmt_event *out) {
         if (!is_excluded(m->live, m->reverse ? ordinal : previous)) {
             const struct es_event_place place = {ordinal, e->offset8};
             if (--m->events_left < 0 || !count_unit(m, place) ||
-                es_view_read_at(&m->view, place, &m->window, out, NULL) != 0)
+                es_view_read_at(&m->view, place, &m->window, out, NULL) != 0 || !count_length(m, out))
                 return false;
             if (wants(m, out->stream_id))
                 return true;

@@ -24,6 +24,8 @@ struct es_matches {
     struct fmt_table_header header;  /* of a sealed index */
     uint64_t from, to;               /* the ordinals that have yet to be passed */
     int64_t events_left, units_left; /* until the walk is cheaper */
+    uint64_t range, unit_share;      /* to - from and units_left, as they were at first */
+    uint64_t long_units;             /* that the events read so far take beyond their first */
     struct es_buffer places;         /* from a sealed index: in the order of reading */
     size_t next;
     struct es_live_walk *live; /* with the live index; owned */
