@@ -146,11 +146,16 @@ void es_fold_reduce_clear(esdb_fold *f) {
     clear_window(&f->sent);
 }
 
+static int by_arrival(const void *a, const void *b) {
+    const struct item *x = a, *y = b;
+    return (x->at > y->at) - (x->at < y->at);
+}
+
 static int by_state(const void *a, const void *b) {
     const struct item *x = a, *y = b;
     if (x->state != y->state)
         return x->state < y->state ? -1 : 1;
-    return (x->at > y->at) - (x->at < y->at);
+    return by_arrival(a, b);
 }
 
 /* Returns whether an answer is a state that is exact, and that jq can read back. If not, `what` says why. */
@@ -205,13 +210,25 @@ static int reduce(esdb_fold *f, struct group g, bool all, struct esdb_error *err
     return rc < 0 ? rc : es_jq_queue_run(&f->jq, all, take_state, f, err);
 }
 
+/* Drops all but the events that must be tried again, and puts them back in their order, so that the first invalid one is found first. */
+static void keep_failed(struct es_fold_window *w) {
+    struct item *item = items_of(w);
+    size_t kept = 0;
+    for (size_t i = 0; i < item_count(w); i++)
+        if (item[i].failed)
+            item[kept++] = item[i];
+    w->items.len = kept * sizeof *item;
+    if (kept > 1)
+        qsort(item, kept, sizeof *item, by_arrival);
+}
+
 /* Waits for the states of the window that was sent, and empties it. */
 static int finish_sent(esdb_fold *f, struct esdb_error *err) {
     struct es_fold_window *w = &f->sent;
     int rc = es_jq_queue_run(&f->jq, true, take_state, f, err);
+    keep_failed(w);
     for (size_t i = 0; rc == 0 && i < item_count(w); i++)
-        if (items_of(w)[i].failed)
-            rc = reduce(f, (struct group){i, 1}, true, err);
+        rc = reduce(f, (struct group){i, 1}, true, err);
     clear_window(w);
     return rc;
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # esdb-fold: state of events.
+# shellcheck disable=SC2016 # programs of jq
 load ../lib/load
 
 setup() {
@@ -526,4 +527,14 @@ put() {
     assert_equal "$(esdb-read item -t Reserved --count)" 13
     assert_equal "$(esdb-fold item)" "$(esdb-fold --no-snapshot item)"
     esdb-snapshot exists item
+}
+
+@test "--reduce names the earliest invalid event as the first, whatever its stream" {
+    put a 1
+    put b '"x"'
+    put a '"y"'
+    run -8 esdb-fold --per-stream --init 0 --reduce '. + $event.data' a b
+    assert_output --partial 'b: version 0 (position 1)'
+    run -8 esdb-fold --per-stream --skip-invalid --init 0 --reduce '. + $event.data' a b
+    assert_output --partial '2 events were left out (first: b: version 0 (position 1)'
 }
