@@ -11,6 +11,7 @@
 
 static char separator; /* '\0': another format */
 static bool is_exact, omits_header, has_printed_header;
+static bool has_printed_piece;            /* of the current line */
 static struct es_buffer header, next_row; /* each cell is followed by a separator */
 
 /* ---- options ---- */
@@ -69,6 +70,7 @@ static char *begin_text(struct es_buffer *row, size_t len) {
         cmd_csv_print_header();
         cmd_out_plain(cmd_stdout(), cmd_buffer_text(row));
         es_buffer_clear(row);
+        has_printed_piece = true;
     }
     return es_buffer_reserve(row, 2 * len + sizeof "\"'\",") == 0 ? row->chars + row->len : NULL;
 }
@@ -173,13 +175,14 @@ void cmd_csv_json(struct es_buffer *row, struct esdb_text json) {
 static void print_line(struct es_buffer *cells) {
     struct esdb_text line = cmd_buffer_text(cells);
 
-    if (line.len == 1 && !is_exact) { /* most readers skip an empty line */
+    if (line.len == 1 && !is_exact && !has_printed_piece) { /* most readers skip an empty line */
         cmd_out_text(cmd_stdout(), "\"\"\n");
     } else if (line.len > 0) {
         cells->chars[line.len - 1] = '\n';
         cmd_out_plain(cmd_stdout(), line);
     }
     es_buffer_clear(cells);
+    has_printed_piece = false;
 }
 
 void cmd_csv_clear_header(void) {

@@ -159,3 +159,8 @@ END
     refused "--fields: 'data..x' is not a path like data.city, data.\"a, b\" or data.items[0].sku" esdb-read --all --fields data..x
     refused '--output table has at most 16 columns; csv and tsv can have more' esdb-read --all --output table --fields "$(seq -s , -f data.%g 17)"
 }
+
+@test "an empty last cell has no quotes after a cell of over 1 MiB" {
+    printf '{"event_type":"T","data":{"a":"%01100000d","b":""}}\n' 0 | esdb-append -q s
+    assert_equal "$(esdb-read s --output csv --fields data.a,data.b | tail -c 3)" '0,'
+}
