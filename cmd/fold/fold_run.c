@@ -73,6 +73,41 @@ static const char *other_remedy(const struct cmd_fold_request *r) {
     return r->archive ? "" : "--with-archive includes archives; ";
 }
 
+/* The streams of a report that have neither a state nor any event in the log. There may be millions, so one message covers them. */
+struct expired_streams {
+    uint64_t count;
+    char first[FMT_STREAM_NAME_MAX + 1];
+};
+
+static bool note_if_expired(esdb *db, const struct cmd_fold_request *r, const char *stream,
+                            struct expired_streams *expired) {
+    const struct esdb_query *q = &r->query;
+    const bool is_only_stream = q->stream_count == 1 && fmt_text_is(q->streams[0], stream);
+    struct esdb_stream_info info;
+
+    if (!(r->options.flags & ESDB_FOLD_PER_STREAM) || is_only_stream ||
+        esdb_stream_info(db, fmt_text(stream), &info, NULL) != 0 || info.count > 0)
+        return false;
+    if (expired->count++ == 0)
+        snprintf(expired->first, sizeof expired->first, "%s", stream);
+    return true;
+}
+
+static void report_expired(const struct cmd_fold_request *r, const struct expired_streams *expired) {
+    if (expired->count == 0)
+        return;
+    cmd_out_flush(cmd_stdout());
+    cmd_message("%" PRIu64
+                " stream%s left out, because all events were removed from the log, and no snapshot of this fold covers "
+                "them (first: %s)",
+                expired->count, expired->count == 1 ? " was" : "s were", expired->first);
+    cmd_message(
+        "%sthis folds only the streams that still have events, and so omits states that are kept only in snapshots:",
+        other_remedy(r));
+    cmd_message("%s", "esdb-stream list PATTERN | jq -r 'select(.count > 0).stream_id' | xargs -r -d '\\n' esdb-fold "
+                      "--per-stream --literal");
+}
+
 /* The default fold lets the fields of one stream overwrite those of another. */
 static bool merges_category(const struct cmd_fold_request *r) {
     const struct esdb_query *q = &r->query;
@@ -84,13 +119,16 @@ static bool merges_category(const struct cmd_fold_request *r) {
 static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *fold) {
     struct esdb_error err = {0};
     struct esdb_fold_result result;
+    struct expired_streams expired = {0};
     uint64_t folded = 0;
     int status = 0, rc;
 
     while (((rc = esdb_fold_next(fold, &result, &err)) == 0 || rc == ESDB_EINCOMPLETE) && !cmd_stdout()->failed) {
         if (rc == ESDB_EINCOMPLETE) {
-            cmd_out_flush(cmd_stdout());
-            cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text, other_remedy(r));
+            if (!note_if_expired(db, r, err.stream_id, &expired)) {
+                cmd_out_flush(cmd_stdout());
+                cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text, other_remedy(r));
+            }
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
             continue;
@@ -100,6 +138,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (r->save_every > 0 && (rc = esdb_fold_save(fold, db, r->save_every, &err)) < 0)
             break;
     }
+    report_expired(r, &expired);
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
         return cmd_report(rc, &err);
