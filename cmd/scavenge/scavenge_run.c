@@ -25,6 +25,8 @@
 #include "libcore/retention/plan_archives.h"
 #include "libcore/retention/unfinished_erasures.h"
 
+#define MANY_ARCHIVES 100u
+#define TINY_ARCHIVE 4096u /* bytes of its events in the log */
 #define UNMEASURED "the sizes of the events are shown as 0, because they could not be measured: %s"
 
 /* Sizes are measured if they are printed. Events that cannot be read for that do not keep retention from working. */
@@ -299,6 +301,20 @@ static void tell_of_inherited(esdb *db, const char *directory, const esdb_plan *
         cmd_message("archiving in the store: %s", refusal.text);
 }
 
+/* An archive takes a block of the disk at least, and often another for its folder. With --quiet, the events were not measured. */
+static void hint_at_tiny_archives(const struct cmd_scavenge_request *q, const esdb_plan *p, size_t archives) {
+    size_t count;
+    const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < count; i++)
+        bytes += cuts[i].bytes;
+    if (!q->quiet && archives >= MANY_ARCHIVES && bytes > 0 && bytes / archives < TINY_ARCHIVE)
+        es_hint("%zu archives of so few events take more space than those did in the log; keep short streams in the "
+                "store, and "
+                "compress it with: esdb-scavenge --compact-only --compress",
+                archives);
+}
+
 int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
     struct esdb_error err = {0};
     struct cmd_written written = {0};
@@ -315,6 +331,8 @@ int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, 
     else
         rc = apply(db, q, p, &written, &err);
     const int status = rc == 0 ? cmd_show_cuts(db, q, p, &written) : cmd_report(rc, &err);
+    if (rc == 0 && !q->dry_run)
+        hint_at_tiny_archives(q, p, written.count);
     for (size_t i = 0; i < written.count; i++)
         free(written.keys[i]);
     free(written.keys);
