@@ -262,6 +262,7 @@ class World:
         self.selector = self.random.choice(list(SELECTORS))
         self.park = 'event'
         self.parked_by_filter: set[int] = set()
+        self.parked_since_seek: set[int] = set()
         self.state = State(0, {})
         self.settled: set[int] = set()  # see Run.settled_ahead()
         self.maybe_settled: set[int] = set()
@@ -348,6 +349,7 @@ class World:
         undecided = (run.waiting | self.parked_by_filter) & self.judged(FAILS) - run.received
         undecided &= {p for p, record in self.state.parked.items() if record['reason'] != 'stream parked'}
         self.parked_by_filter = (self.parked_by_filter & set(self.state.parked) - run.newly_parked) | (run.newly_parked & undecided)
+        self.parked_since_seek |= run.newly_parked
         self.settled, self.maybe_settled = run.settled_ahead()
         return run
 
@@ -371,7 +373,7 @@ class World:
         if self.args.dry_runs:
             self.act_without_effect('esdb-sub', 'seek', '--dry-run', NAME, place)
         self.act('esdb-sub', 'seek', NAME, place)
-        self.settled, self.maybe_settled = set(), set()
+        self.settled, self.maybe_settled, self.parked_since_seek = set(), set(), set()
         require(self.observe().parked == self.state.parked, 'the seek has changed the parked events')
         forbid({p for p in self.events if (p < position) != (p < self.state.checkpoint)}, 'on the wrong side of the checkpoint')
 
@@ -403,6 +405,7 @@ class World:
         options = ['--change', *self.selector]
         if not selector and self.chance(0.4):
             place, self.state.checkpoint = self.some_place()
+            self.parked_since_seek = set()
             options += ['--from', place]
         self.consume(*options)
 
@@ -458,7 +461,7 @@ class World:
             os.rmdir(f'{self.work}/signalled')
         before = self.observe()
         replies = self.take_replies() if workers else [(p, True) for p in positions_in(result.stdout)]
-        undecided = {p for p in before.parked.keys() - before.marked() if p < before.checkpoint}
+        undecided = {p for p in before.parked.keys() - before.marked() if p < before.checkpoint or p in self.parked_since_seek}
         run = self.judge(before, replies, result.returncode, workers or Workers())
         if 'ESDB_STAY_STOPPED' in variables and undecided:
             require((run.status == 123 or run.was_killed) and not replies, 'it has not stayed stopped')
