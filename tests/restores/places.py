@@ -163,7 +163,7 @@ class DeleteSpareCopy(Step):
         world.shell(f'mkdir -p {OWN}/{os.path.dirname(key)}; cp {path} {OWN}/{key}')
         delete_spare_copies(world, OWN if self.is_in_store else place, [key])
         if not self.is_in_store:
-            world.shell(f'mv {OWN}/{key} {path}')
+            world.shell(f'mkdir -p {os.path.dirname(path)}; mv {OWN}/{key} {path}')
         check_loss_is_noticed(world, path)
 
 

@@ -69,8 +69,11 @@ def restore_whole(world: World, restore: Restore, history: History, directory: s
     # An earlier state has no record of later expiries, and may show what was removed later.
     world.require(result, f'after {what}, a read', 0, *[9] * bool(restore.to and history.expired))
     optional = history.spare | {e for e in history.removed if restore.to and e.position < end}
-    compare(world, what, parse(world, result).events, {e for e in history.readable() if e.position < end},
-            (e for e in optional if not history.is_erased(e)))
+    owed = {e for e in history.readable() if e.position < end}
+    if directory == 'disk':  # a read may prefer the original's directory, from which events have been erased since
+        erased_since = set(filter(world.store.is_erased, owed))
+        owed, optional = owed - erased_since, optional | erased_since
+    compare(world, what, parse(world, result).events, owed, (e for e in optional if not history.is_erased(e)))
     return result
 
 
