@@ -38,8 +38,11 @@ END
         deleted) esdb-stream delete ann ;;
         truncated) esdb-scavenge -q --keep 1 --no-require-snapshot --no-compact ann ;;
         archived) esdb-scavenge -q --keep 1 --no-require-snapshot --archive ann ;;
-        *) mkdir "cold-$kind" && esdb-stream set --archive="$PWD/cold-$kind" ann &&
-            esdb-scavenge -q --keep 1 --no-require-snapshot ann ;;
+        *)
+            mkdir "cold-$kind"
+            esdb-stream set --archive="$PWD/cold-$kind" ann
+            esdb-scavenge -q --keep 1 --no-require-snapshot ann
+            ;;
         esac
         [[ $kind = deleted || $kind = truncated ]] || esdb-scavenge -q --erase seal
         esdb-backup -q --copy "backup-$kind"

@@ -331,7 +331,7 @@ class World:
             if is_ready(state):
                 break
             require(time.monotonic() < deadline, f'it remains at {state}')
-            time.sleep(pause_s)
+            time.sleep(pause_s)  # sleep: this loop waits for a condition
             pause_s = min(pause_s * 1.5, 2)
         before, self.state = self.state, state
         self.history.append(f'    # {state}')
