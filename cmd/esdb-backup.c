@@ -63,8 +63,8 @@ static const struct cmd_tool tool = {
                 "list TARGET\n"
                 "forget TARGET HISTORY\n"
                 "--verify BACKUP\n"
-                "restore [--to WHEN] [--erasures STORE] [--archive=DIR] [--copy] BACKUP TARGET\n"
-                "restore --salvage [--erasures STORE] [--archive=DIR] DAMAGED TARGET",
+                "restore [options] [--to WHEN] [--archive=DIR] BACKUP TARGET\n"
+                "restore --salvage [options] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
     .main_options = "with-archive follow tar verify to salvage store",
     .examples = "# later runs copy the active segment and new or rewritten ones\n"
