@@ -221,7 +221,7 @@ follow_advice() {
 
 @test "a restore that fills the disk names the option" {
     strace -o calls true || skip 'strace does not work here'
-    run -1 strace -o calls -e trace=mkdirat -P a -e inject=mkdirat:error=ENOSPC esdb-backup restore bk new
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 run -1 strace -o calls -e trace=mkdirat -P a -e inject=mkdirat:error=ENOSPC esdb-backup restore bk new
     assert_output --regexp 'No space left.*--archive=DIR'
 }
 

@@ -198,6 +198,8 @@ overwrite() {
     assert_output --partial 'esdb-init --from-log'
     run -0 esdb-init --from-log --segment-size 64K restored
     assert_output --partial 'using segment size 65536, durability fsync, shared no'
+    # The log does not say which version has restored the store, so the mark of an inherited archive directory cannot come back.
+    sed -i 's/^features_optional: 0x5$/features_optional: 0x1/' expected
     diff expected restored/store.yaml
 }
 
