@@ -14,7 +14,9 @@ setup() {
 }
 
 # start FILE COMMAND…: runs it in the background, with its output in FILE and an input that never ends.
+# FILE exists when this returns, so that a pattern finds it.
 start() {
+    : >"$1"
     "${@:2}" <>input >"$1" 3>&- &
     CLIENTS+=($!)
 }
