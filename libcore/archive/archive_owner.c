@@ -61,11 +61,14 @@ static bool was_removed_with_other_time(esdb *db, const struct es_archive_manife
     return es_probe(rc, &why, failure) && is_other;
 }
 
-/* Returns whether the time of the archive's last event shows that it was not in a hole: times never decrease, and the record of
- * the removal has those of its first and last event. */
-static bool has_other_time(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole,
-                           struct esdb_error *failure) {
+/* Returns whether the archive's last event was not in a hole that replaces several frames. Only a flag shows that they all had the
+ * hole's incarnation. Otherwise the time can tell: times never decrease, and the record of the removal has those of its first and
+ * last event. */
+static bool hole_diverges(esdb *db, const struct es_archive_manifest *m, const struct es_frame_at *hole,
+                          struct esdb_error *failure) {
     struct es_frame_at previous;
+    if (hole->frame.flags & FMT_FRAME_UNFORKED && hole->frame.incarnation != m->incarnation)
+        return true;
     if (hole->frame.first_position > 0 && es_probe_frame(db, hole->frame.first_position - 1, &previous, failure) &&
         m->last_epoch_us < previous.frame.last_epoch_us)
         return true;
@@ -102,7 +105,7 @@ static bool diverges(esdb *db, const struct es_archive_manifest *m, struct esdb_
         return true; /* appended to the original after this store was restored from it */
     if (s->restored && m->last_position >= s->restored_position &&
         (!es_probe_frame(db, m->last_position, &at, failure) || at.last_index != at.frame.index))
-        return has_other_time(db, m, &at, failure); /* one hole replaces several frames */
+        return hole_diverges(db, m, &at, failure);
     return at.frame.incarnation != m->incarnation;
 }
 

@@ -250,3 +250,23 @@ ranges_are_whole() {
     run -0 esdb-read a --with-archive --reverse -n 5
     run -9 esdb-read a --with-archive --reverse -n 6
 }
+
+@test "after two restores, an abandoned event does not displace the store's own with its position" {
+    add z z
+    restore_to "$(last_position)"
+    add a a0
+    esdb-backup -q backup
+    add z z
+    add a a1 a2
+    archive a
+    rm -r store
+    esdb-backup restore -q backup store
+    add b b0 b1 b2 b3
+    add a c1 c2
+    events 1000 filler | esdb-append -q --batch 100
+    esdb-scavenge -q --no-require-snapshot --archive=other --keep 1 a b
+    esdb-stream set --archive=other a
+    esdb-stream set --archive=out z # so that a read opens both directories
+    run -0 esdb-read a b --with-archive -R --jq .event_id
+    assert_equal "${lines[*]}" 'a0 b0 b1 b2 b3 c1 c2'
+}
