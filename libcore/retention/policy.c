@@ -150,20 +150,28 @@ int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint
     return es_each_event(db, &q, note_version, before, err);
 }
 
-int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
-                  struct es_time_cache *times, uint64_t *before, struct esdb_error *err) {
-    const uint64_t next = s->last_version + 1;
-    uint64_t position, by_count = 0;
+int es_age_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t now_us,
+               struct es_time_cache *times, uint64_t *before, struct esdb_error *err) {
+    uint64_t position;
     int64_t too_old = -1;
     int rc = 0;
     if (p->max_age_us && p->max_age_us < now_us) {
         rc = es_time_cache_find(times, db, now_us - p->max_age_us, &position, err);
         if (rc == 0)
-            rc = es_stream_version_before(db, s->stream_id, position, &too_old, err);
+            rc = es_stream_version_before(db, stream, position, &too_old, err);
     }
+    *before = (uint64_t)(too_old + 1);
+    return rc;
+}
+
+int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
+                  struct es_time_cache *times, uint64_t *before, struct esdb_error *err) {
+    const uint64_t next = s->last_version + 1;
+    uint64_t by_age, by_count = 0;
+    int rc = es_age_cut(db, p, s->stream_id, now_us, times, &by_age, err);
     if (rc == 0 && p->max_count)
         rc = es_count_cut(db, s, p->max_count, &by_count, err);
-    *before = rc == 0 ? MAX((uint64_t)(too_old + 1), by_count) : 0;
+    *before = rc == 0 ? MAX(by_age, by_count) : 0;
     if (*before > next)
         *before = next;
     return rc;

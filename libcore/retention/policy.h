@@ -27,7 +27,11 @@ const struct esdb_policy *es_policy_of(const struct es_policies *p, struct esdb_
  * Of *s, only the name, the versions and the count are used. */
 int es_count_cut(esdb *db, const struct esdb_stream_info *s, uint64_t keep, uint64_t *before, struct esdb_error *err);
 
-/* Likewise finds the first version that exceeds neither limit of a policy. */
+/* Finds the version after the stream's last event that exceeds the policy's age, removed or not; 0: there is none. */
+int es_age_cut(esdb *db, const struct esdb_policy *p, struct esdb_text stream, uint64_t now_us,
+               struct es_time_cache *times, uint64_t *before, struct esdb_error *err);
+
+/* Finds the first version that exceeds neither limit of a policy. */
 int es_policy_cut(esdb *db, const struct esdb_policy *p, const struct esdb_stream_info *s, uint64_t now_us,
                   struct es_time_cache *times, uint64_t *before, struct esdb_error *err);
 

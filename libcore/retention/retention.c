@@ -89,15 +89,30 @@ static int by_rules(struct maker *m, const struct esdb_stream_info *s, uint64_t 
     return rc;
 }
 
+static uint64_t now_for(struct maker *m, const struct esdb_policy *p) {
+    if (p->max_age_us && m->now_us == 0) {
+        m->now_us = es_store_now_for_ages(m->db);
+        es_warn_of_future_events(m->db, m->now_us);
+    }
+    return m->now_us;
+}
+
 /* Applies the stream's policy: an event can go if it exceeds either limit. */
 static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t *before, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(&m->policies, s->stream_id);
     *before = 0;
-    if (p && p->max_age_us && m->now_us == 0) {
-        m->now_us = es_store_now_for_ages(m->db);
-        es_warn_of_future_events(m->db, m->now_us);
-    }
-    return p ? es_policy_cut(m->db, p, s, m->now_us, &m->times, before, err) : 0;
+    return p ? es_policy_cut(m->db, p, s, now_for(m, p), &m->times, before, err) : 0;
+}
+
+/* Returns 1 if the stream's policy may remove some of its events, and 0 if it cannot. Most streams have no event that is old
+ * enough, and finding that out costs a third of looking up their state. */
+static int may_be_cut_by_policy(struct maker *m, struct esdb_text stream, struct esdb_error *err) {
+    const struct esdb_policy *p = es_policy_of(&m->policies, stream);
+    uint64_t before;
+    if (!p || p->max_count)
+        return p != NULL;
+    const int rc = es_age_cut(m->db, p, stream, now_for(m, p), &m->times, &before, err);
+    return rc < 0 ? rc : before > 0;
 }
 
 static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
@@ -239,9 +254,10 @@ static int plan_named(struct maker *m, struct esdb_text stream, struct esdb_erro
     struct esdb_error why = {0};
     if (fmt_is_system(stream) || stream.len == 0 || stream.len > FMT_STREAM_ID_MAX)
         return 0;
-    if (m->by_policy && !es_policy_of(&m->policies, stream))
-        return 0;
-    int rc = esdb_stream_info(m->db, stream, &s, &why);
+    int rc = m->by_policy ? may_be_cut_by_policy(m, stream, err) : 1;
+    if (rc <= 0)
+        return rc;
+    rc = esdb_stream_info(m->db, stream, &s, &why);
     if (rc == ESDB_ENOTFOUND) /* deleted */
         return 0;
     return rc < 0 ? es_pass_on(err, rc, &why) : plan_stream(m, &s, err);
