@@ -39,15 +39,35 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
     es_put_end(out);
 }
 
+/* Finds the members in one pass, since checks read the record of every stream that was ever truncated. Returns whether there are
+ * others. */
+static bool find_members(struct esdb_text object, struct esdb_text values[SUMMARY_MEMBERS]) {
+    struct fmt_json_walk walk;
+    struct esdb_text key, value;
+    bool has_others = false;
+    fmt_json_walk_init(&walk, object);
+    while (fmt_json_next_member(&walk, &key, &value)) {
+        size_t i = 0;
+        while (i < SUMMARY_MEMBERS && !fmt_text_is(fmt_json_body(key), members[i].key))
+            i++;
+        if (i < SUMMARY_MEMBERS)
+            values[i] = value;
+        else
+            has_others = true;
+    }
+    return has_others;
+}
+
 bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
+    struct esdb_text values[SUMMARY_MEMBERS] = {{0}};
     if (!fmt_is_meta(e->stream_id) || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)))
         return false;
     *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX), .position = e->position};
-    if (es_json_number(e->metadata, "own_from", &out->own_from))
+    if (e->metadata.at && find_members(e->metadata, values) && es_json_number(e->metadata, "own_from", &out->own_from))
         (void)es_json_number(e->metadata, "own_before", &out->own_before);
     for (size_t i = 0; i < SUMMARY_MEMBERS; i++) {
         uint64_t n;
-        if (!es_json_number(e->metadata, members[i].key, &n))
+        if (!values[i].at || !es_digits_parse(values[i], &n) || n > INT64_MAX)
             return i >= PLAIN_MEMBERS;
         memcpy((char *)out + members[i].at, &n, sizeof n);
     }
