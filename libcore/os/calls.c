@@ -426,6 +426,10 @@ int es_write_through(int fd, uint64_t at, uint64_t len) {
     return missing ? 0 : -errno;
 }
 
+void es_read_soon(int fd, uint64_t at, uint64_t len) {
+    posix_fadvise(fd, (off_t)at, (off_t)len, POSIX_FADV_WILLNEED);
+}
+
 void es_no_readahead(int fd) {
     posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
 }

@@ -116,9 +116,10 @@ int es_map_again(int fd, void *at, size_t len);
 void es_write_ahead(int fd, uint64_t at, uint64_t len); /* sync_file_range: starts writing, reports nothing */
 /* Also waits for the write-back, which is not durable. Like fdatasync, it consumes the only report of an I/O error. */
 int es_write_through(int fd, uint64_t at, uint64_t len);
-void es_drop_cache(int fd);                      /* posix_fadvise DONTNEED */
-void es_no_readahead(int fd);                    /* posix_fadvise RANDOM */
-void es_map_no_readahead(void *map, size_t len); /* madvise RANDOM; NULL is allowed */
+void es_drop_cache(int fd);                           /* posix_fadvise DONTNEED */
+void es_read_soon(int fd, uint64_t at, uint64_t len); /* posix_fadvise WILLNEED */
+void es_no_readahead(int fd);                         /* posix_fadvise RANDOM */
+void es_map_no_readahead(void *map, size_t len);      /* madvise RANDOM; NULL is allowed */
 /* Takes the pages of a mapping that is only read out of memory: from `from`, a page's begin, up to at most `to`. Returns up
  * to where. */
 size_t es_forget_pages(void *map, size_t from, size_t to);

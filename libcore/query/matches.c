@@ -6,6 +6,7 @@
 #include "format/system_streams.h"
 #include "libcore/index/live.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/os/calls.h"
 
 /* A walk has threads, and reads large pieces. It wins against more than these shares of what it would read. */
 #define EVENT_SHARE 16
@@ -14,6 +15,7 @@
 #define SAMPLE_SHARE 8 /* less than this share of a range says too little about the sizes of its events */
 
 #define PAGE 4096u
+#define ANNOUNCED_MAX 16u /* events that the kernel is asked to read ahead */
 #define RANGE_MIN 64u     /* events; fewer are walked before an index is open */
 #define FIRST_EFFORT 1024 /* names and postings that may be looked at before the scan has passed any event */
 #define PLACES_MAX (256u << 10)
@@ -135,7 +137,7 @@ static bool collect_places(struct es_matches *m, uint64_t passed) {
     if (is_early)
         m->events_left = (int64_t)passed + FIRST_EFFORT;
     es_buffer_clear(&m->places);
-    m->next = 0;
+    m->next = m->announced = 0;
     if (!add_patterns(m)) {
         if (is_early)
             m->wait_until = 4 * (passed + FIRST_EFFORT);
@@ -161,6 +163,17 @@ static void pass(struct es_matches *m, uint64_t count) {
         m->from += count;
 }
 
+/* A large event takes two reads, each of which may wait for the disk. So the kernel is asked for the next ones in advance, as if
+ * they had the length of this one. For small events, that would cost as much as reading them from the cache. */
+static void announce_next(struct es_matches *m, const struct fmt_event *e) {
+    const struct es_segment *seg = m->view.seg;
+    const size_t end = MIN(m->next + ANNOUNCED_MAX, place_count(m));
+    if (e->event_len <= PAGE || seg->is_compressed || seg->fd < 0)
+        return;
+    for (m->announced = MAX(m->announced, m->next); m->announced < end; m->announced++)
+        es_read_soon(seg->fd, (uint64_t)places_of(m)[m->announced].offset8 * 8, e->event_len);
+}
+
 static bool next_sealed(struct es_matches *m, struct fmt_event *out) {
     while (m->next < place_count(m)) {
         const struct es_event_place place = places_of(m)[m->next++];
@@ -169,7 +182,10 @@ static bool next_sealed(struct es_matches *m, struct fmt_event *out) {
         approach(m, place.ordinal);
         if (m->next < place_count(m))
             es_window_expect(&m->window, place, places_of(m)[m->next]);
-        return es_view_read_at(&m->view, place, &m->window, out, NULL) == 0 && count_length(m, out);
+        if (es_view_read_at(&m->view, place, &m->window, out, NULL) != 0 || !count_length(m, out))
+            return false;
+        announce_next(m, out);
+        return true;
     }
     pass(m, m->to - m->from);
     return false;

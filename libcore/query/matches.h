@@ -27,9 +27,9 @@ struct es_matches {
     uint64_t range, unit_share;      /* to - from and units_left, as they were at first */
     uint64_t long_units;             /* that the events read so far take beyond their first */
     struct es_buffer places;         /* from a sealed index: in the order of reading */
-    size_t next;
-    struct es_live_walk *live; /* with the live index; owned */
-    uint8_t *units;            /* a flag for each page or compressed block that is read; owned */
+    size_t next, announced;          /* the places before these were read, and named to the kernel */
+    struct es_live_walk *live;       /* with the live index; owned */
+    uint8_t *units;                  /* a flag for each page or compressed block that is read; owned */
     uint64_t unit_count;
     struct es_window window;
 };
