@@ -20,7 +20,7 @@ unset ESDB_STORE ESDB_TRACE ESDB_TRACE_PARENT
 export ESDB_CONFIG=/dev/null ESDB_CONFIG_SYSTEM=/nonexistent/esdb/config.yaml ESDB_MEMORY_WATCH=no
 
 met=0 missed=0
-quick='' json='' work='' names=()
+quick='' json='' work='' names=() followers=()
 declare -A targets=()
 
 die() {
@@ -36,6 +36,7 @@ note() {
 
 cleanup() {
     trap '' INT TERM HUP
+    stop_followers
     if declare -F stop_servers >/dev/null; then stop_servers; fi
     # A process that was just stopped may still be writing a last file.
     [ -z "$work" ] || rm -rf "$work" || { sleep 1; rm -rf "$work"; }
@@ -208,6 +209,13 @@ seconds() {
     "$tools/timing" run "$@" | column 1
 }
 
+# processor_us PID...: the processor time that these running processes have used so far, in microseconds.
+processor_us() {
+    local pid files=()
+    for pid; do files+=("/proc/$pid"/task/*/schedstat); done
+    awk '{ ns += $1 } END { printf "%.0f", ns / 1000 }' "${files[@]}"
+}
+
 # Waits, untimed, for the disk to finish the writes of earlier rounds.
 settle() {
     sync -f "$work"
@@ -233,8 +241,36 @@ new_store() {
     "$tools/gen_events" "$@" "$n" | "$bin/esdb-append" -q -S "$store"
 }
 
+# log_length STORE: the number of its events, including its own records.
+log_length() {
+    "$bin/esdb-read" -S "$1" --all --system --count
+}
+
 # Sets line to one event as a JSON line, generated once.
 one_line() {
     line=$work/line.json
     "$tools/gen_events" 1 >"$line"
+}
+
+# ---- idle followers ----
+
+# start_followers STORE COUNT [named]: starts that many processes of esdb-tail, each on a stream of its own, and waits until
+# each has printed the only event of that stream. With "named", they are subscriptions. Sets followers to their process ids.
+start_followers() {
+    local i deadline=$((SECONDS + 60))
+    seq -f '{"stream_id":"idle-%g","event_type":"Opened"}' "$2" | "$bin/esdb-append" -q -S "$1"
+    : >"$work/followed"
+    for ((i = 1; i <= $2; i++)); do
+        "$bin/esdb-tail" -S "$1" "idle-$i" --from start ${3:+--name "idle-$i"} >>"$work/followed" &
+        followers+=($!)
+    done
+    until [ "$(wc -l <"$work/followed")" -eq "$2" ]; do
+        [ "$SECONDS" -lt "$deadline" ] || die 'the followers do not start'
+        sleep 0.1
+    done
+}
+
+stop_followers() {
+    [ ${#followers[@]} -eq 0 ] || { kill "${followers[@]}"; wait "${followers[@]}"; }
+    followers=()
 }
