@@ -1,13 +1,13 @@
 #!/usr/bin/env bats
 # Users have copied the script nightly-1.2.0 from the manual of that version, so it must go on working unchanged. So must the steps
-# in docs/operating/archives.md for restoring from its mirror.
+# in docs/operating/upgrading.md for restoring from its mirror.
 load ../lib/load
 
 setup() {
     esdb_setup
     guide=$REPO/docs/operating/archives.md
     cp "$BATS_TEST_DIRNAME/nightly-1.2.0" nightly
-    sed -n '/^esdb-backup restore /,/^```/{/^```/!p}' "$guide" >restore
+    sed -n '/^esdb-backup restore /,/^```/{/^```/!p}' "$REPO/docs/operating/upgrading.md" >restore
     mkdir -p backups machine/{first,second,'third disk'}
     export ESDB_STORE=$PWD/machine/store
     esdb-init --segment-size 64K >/dev/null
