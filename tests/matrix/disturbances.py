@@ -3,6 +3,7 @@
 A round calls prepare(), lets the consumers read some events, holds them back, appends the events of unread(), and calls
 strike(), which notes in the disturbance what the oracle must know."""
 
+import glob
 import json
 import os
 import re
@@ -484,10 +485,23 @@ class RestoreWithArchives(Scavenge):
 
         self.old = f'{world.work}/old-{world.round}'
         os.rename(world.store, self.old)
-        world.run('rm', '-r', 'cold')
-        world.run('esdb-backup', 'restore', '-q', 'complete', world.store)
+        self.restore()
         if not set(self.removed) <= set(world.read('--with-archive', '--', world.victim)):
             raise Broken('the backup lacks archived events')
+
+    def restore(self) -> None:
+        self.world.run('rm', '-r', 'cold')
+        self.world.run('esdb-backup', 'restore', '-q', 'complete', self.world.store)
+
+
+class RestoreBesideArchives(RestoreWithArchives):
+    """Only the store is lost, and the restore leaves the archives in their directory."""
+    name = 'restore beside archives'
+
+    def restore(self) -> None:
+        self.world.run('esdb-backup', 'restore', '-q', '--archive=cold', 'complete', self.world.store)
+        if glob.glob(f'{self.world.store}/archive/*/*.archive'):
+            raise Broken('the restore has copied archives that their directory still has')
 
 
 class ClockBehind(Restore):
@@ -706,4 +720,4 @@ ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchiv
        ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
-       RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives, LargeLog]
+       RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives, RestoreBesideArchives, LargeLog]
