@@ -17,6 +17,7 @@
 
 #define EXPONENT_MAX 308 /* of a double */
 #define TELEPHONE_DIGITS_MIN 10u
+#define ADVICE_ROOM 200 /* so that the warning has room for all of it */
 #define IF_ANOTHER_TABLE "if another table begins here, import that part by itself"
 
 /* Returns whether the header has this name, in any case. */
@@ -110,6 +111,21 @@ static const char *advice_on_mark(struct esdb_text text) {
     return fits_point ? "; to store numbers, use --decimal-mark '.'" : "";
 }
 
+/* Returns the part of a warning that advises --text, or "" if that option cannot name the column. It takes the name that
+ * the data has, which is not that of the header if the column was numbered. With '=' in it, it would set a field. */
+static const char *advice_on_text(const struct es_column *c, char room[ADVICE_ROOM]) {
+    const struct fmt_json_value key = {.at = c->key, .len = c->len - 1, .kind = '"'};
+    char name[ADVICE_ROOM];
+    size_t len;
+
+    if (key.len > sizeof name || fmt_json_unescape(&key, name, &len) != 0 || memchr(name, '=', len))
+        return "";
+    const struct esdb_text word = {name, len};
+
+    return snprintf(room, ADVICE_ROOM, "; --text %s makes all of it text", ES_SHELL_TEXT(word)) < ADVICE_ROOM ? room
+                                                                                                              : "";
+}
+
 /* Returns whether text that is not stored as a number was probably meant as one. */
 static bool is_missed_number(struct esdb_text text, char mark) {
     if (!mark)
@@ -122,6 +138,7 @@ static bool is_missed_number(struct esdb_text text, char mark) {
 static void watch(struct es_ingest *g, struct es_column *c, struct esdb_text text, bool is_number) {
     struct es_rows *r = &g->rows;
     char mark = g->dialect.decimal_mark;
+    char advice[ADVICE_ROOM];
 
     if ((c->has_number && c->has_text) || text.len == 0 ||
         r->warning[0]) /* one warning per row; the next row reports this one */
@@ -133,16 +150,15 @@ static void watch(struct es_ingest *g, struct es_column *c, struct esdb_text tex
     c->has_text |= !is_number;
     if (is_missed && mark)
         snprintf(r->warning, sizeof r->warning,
-                 "column %.*s has values like %.*s, which do not fit --decimal-mark '%c' and stay text; --text %s "
-                 "makes all of it text",
-                 shown_key_len(c), c->key, len, text.at, mark, ES_SHELL_TEXT(c->name));
+                 "column %.*s has values like %.*s, which do not fit --decimal-mark '%c' and stay text%s",
+                 shown_key_len(c), c->key, len, text.at, mark, advice_on_text(c, advice));
     else if (is_missed)
         snprintf(r->warning, sizeof r->warning,
                  "column %.*s has numbers with a comma or space, as in %.*s, which stay text%s", shown_key_len(c),
                  c->key, len, text.at, advice_on_mark(text));
     else if (c->has_number && c->has_text)
-        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text; --text %s makes all of it text%s",
-                 shown_key_len(c), c->key, ES_SHELL_TEXT(c->name), mark || is_scalar(text) ? "" : advice_on_mark(text));
+        snprintf(r->warning, sizeof r->warning, "column %.*s mixes numbers and text%s%s", shown_key_len(c), c->key,
+                 advice_on_text(c, advice), mark || is_scalar(text) ? "" : advice_on_mark(text));
 }
 
 /* Spreadsheets separate fields by semicolons where the comma is the decimal mark, and 1.250 is then a whole number. */

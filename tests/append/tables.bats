@@ -266,3 +266,21 @@ after_advice() {
         run -2 esdb-append -t T "${words[@]/#/--}" s <<<'{}'
     done
 }
+
+# follows_text_advice HEADER DATA OPTION...: with the advice about a mixed column, the first event has this data.
+follows_text_advice() {
+    printf '%s\n' "$1" 1,2023 2,All >in
+    [[ $1 != ,* ]] || printf '%s\n' "$1" 2023,1 All,2 >in
+    run -0 esdb-append -q --csv -t T "${@:3}" mixed <in
+    assert_regex "$output" '(--text .*) makes'
+    eval "assert_silent esdb-append -q --csv -t T ${*:3} ${BASH_REMATCH[1]} advised <in"
+    assert_equal "$(esdb-read advised --reverse -n 2 -o data | tail -n 1)" "$2"
+}
+
+@test "--text is advised with the name that the column has in the data" {
+    follows_text_advice ,n '{"column1":"2023","n":1}'
+    follows_text_advice n,n '{"n":1,"column2":"2023"}' --ragged
+    follows_text_advice 'n,"the ""year"""' '{"n":1,"the \"year\"":"2023"}'
+    run -0 esdb-append -q --csv -t T mixed <<<$'n,a=b\n1,2023\n2,All' # --text a=b would set a field
+    assert_output 'esdb-append: warning: line 3: column "a=b" mixes numbers and text [input-format]'
+}
