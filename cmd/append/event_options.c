@@ -8,6 +8,7 @@
 #include "cmd/append/append_remote.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
+#include "libcore/base/shell_word.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
     es_buffer_release(&e->data);
@@ -71,6 +72,16 @@ static void hint_at_object(const struct cmd_given *g) {
                 key_len, g->value);
 }
 
+/* A hexadecimal id like 19360e42 is a valid number too, which jq prints as 1.936e+46. */
+static void hint_at_id(const struct cmd_given *g) {
+    int key_len = (int)strcspn(g->value, "=");
+    const char *value = g->value + key_len + 1;
+
+    if (is_scalar(fmt_text(value)) && value[strspn(value, "0123456789eE")] == '\0' && strpbrk(value, "eE"))
+        es_hint("the value of %.*s is stored as a number with an exponent; if it is an id, use --text %s", key_len,
+                g->value, ES_SHELL_WORD(g->value));
+}
+
 static void add_data(struct es_buffer *data, const struct cmd_given *g) {
     struct esdb_error err = {0};
     int rc = es_append_take_object(data, g->value, &err);
@@ -88,6 +99,7 @@ static void add_data(struct es_buffer *data, const struct cmd_given *g) {
         cmd_usage_error("%s takes KEY=VALUE or a JSON object; use --data-json for other JSON", g->option);
     add_pair(data, g, true);
     hint_at_object(g);
+    hint_at_id(g);
 }
 
 bool cmd_event_option(struct cmd_event_options *e, const struct cmd_given *g) {

@@ -122,3 +122,13 @@ esdb-append: try 'esdb-append --help'"
 {"event_type":"B","metadata":{"a":"b"}}'
     usage 'ambiguous option --t; use one of --text, --tsv, --type, --tag, --timeout' --t A s
 }
+
+@test "a person hears that an id like 19360e42 becomes a number, and the advice keeps it" {
+    run -0 script -qec 'esdb-append -q --strict -t A -d "the commit=19360e42" ids' /dev/null </dev/null
+    assert_regex "$output" 'hint: the value of the commit is stored as a number .* use (--text .*)'$'\r'
+    eval "esdb-append -q -t A ${BASH_REMATCH[1]} ids"
+    assert_silent esdb-append -q --strict -t A -d 'the commit=19360e42' ids
+    run -0 esdb-read ids -o data
+    assert_output $'{"the commit":19360e42}\n{"the commit":"19360e42"}\n{"the commit":19360e42}'
+    assert_silent script -qec 'esdb-append -q -t A -d a=19360f42 -d b=1.5e3 -d c=1e-5 -d d=12 -d e=e -d f=true ids' /dev/null </dev/null
+}
