@@ -14,7 +14,9 @@ struct field {
     const char *name;   /* as it was given, without a first dot */
     const char *within; /* the member of a stream's line at which the path begins; NULL: at the top */
     struct es_path path;
+    struct esdb_text reserved; /* the first step as it was given, if it may hide a member of the state */
     bool was_found;
+    bool hides_member; /* the name is reserved, and a state has another value under it */
 };
 
 static enum { JSON, CSV, TSV, TABLE, RAW } format;
@@ -26,12 +28,15 @@ static bool has_rows;
 
 static void place_in_line_of_stream(struct field *f) {
     struct esdb_text *first = &f->path.step[0].name;
+    const struct esdb_text given = *first;
 
     if (fmt_text_is(*first, "stream"))
         *first = FMT_TEXT("stream_id");
     if (!fmt_text_is(*first, "stream_id") && !fmt_text_is(*first, "version") && !fmt_text_is(*first, "events") &&
         !fmt_text_is(*first, "state"))
         f->within = "state";
+    else if (!fmt_text_is(given, "state") || f->path.count == 1)
+        f->reserved = given;
 }
 
 static void add_field(const struct cmd_given *g, struct esdb_text name) {
@@ -115,6 +120,13 @@ static struct esdb_text find_value(const struct field *f, struct esdb_text row) 
     return value;
 }
 
+static bool hides_member(const struct field *f, struct esdb_text row, struct esdb_text printed) {
+    struct esdb_text member;
+
+    return f->reserved.at && es_is_watched() && fmt_json_member(fmt_json_get(row, "state"), f->reserved, &member) &&
+           !fmt_text_equal(member, printed);
+}
+
 static void print_object(struct cmd_out *out, const struct esdb_text *values) {
     const char *separator = "";
 
@@ -160,6 +172,7 @@ static void print_row(struct esdb_text row) {
     for (int i = 0; i < field_count; i++) {
         values[i] = find_value(fields[i], row);
         fields[i]->was_found |= values[i].at != NULL;
+        fields[i]->hides_member |= hides_member(fields[i], row, values[i]);
     }
     if (format == JSON) {
         print_object(out, values);
@@ -187,11 +200,28 @@ void cmd_fold_print_fields(struct esdb_text json) {
         print_row(element);
 }
 
-void cmd_fold_hint_at_missing_fields(void) {
-    for (int i = 0; i < field_count && has_rows; i++) {
-        if (fields[i]->was_found)
-            continue;
-        cmd_out_flush(cmd_stdout());
-        es_hint("no state has the member '%s'; without --fields, all members are printed", fields[i]->name);
+static bool is_also_taken_from_state(const struct field *f) {
+    for (int i = 0; i < field_count; i++) {
+        struct esdb_text name = fmt_text(fields[i]->name);
+
+        if (fmt_text_skip(&name, "state.") && fmt_text_is(name, f->name))
+            return true;
+    }
+    return false;
+}
+
+void cmd_fold_hint_at_fields(void) {
+    if (!has_rows || !es_is_watched())
+        return;
+    cmd_out_flush(cmd_stdout());
+    for (int i = 0; i < field_count; i++) {
+        const struct field *f = fields[i];
+
+        if (f->hides_member && !is_also_taken_from_state(f))
+            es_hint(
+                "with --per-stream, '%.*s' describes the stream; for the state's own member, use state.%s in --fields",
+                (int)f->reserved.len, f->reserved.at, f->name);
+        else if (!f->was_found)
+            es_hint("no state has the member '%s'; without --fields, all members are printed", f->name);
     }
 }

@@ -16,7 +16,7 @@ void cmd_fold_fields_begin(void);
 /* Prints the fields of what would be printed without --fields. An array has a row for each element. */
 void cmd_fold_print_fields(struct esdb_text json);
 
-/* Tells a person of the fields that no row had. */
-void cmd_fold_hint_at_missing_fields(void);
+/* Tells a person of the fields that no row had, and of reserved names that hid a member of a state. */
+void cmd_fold_hint_at_fields(void);
 
 #endif

@@ -148,7 +148,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_suggest_for_empty(db, &r->query);
     }
     if (status == 0 && folded > 0)
-        cmd_fold_hint_at_missing_fields();
+        cmd_fold_hint_at_fields();
     if (status == 0 && folded > 1 && merges_category(r))
         es_hint("all streams that match are merged into one state; for a state of each, add --per-stream");
     if (status == 0 && r->exit_status && folded == 0) /* "none" is an answer that --strict may doubt too */

@@ -37,6 +37,24 @@ prints() {
     assert_output --regexp "stream   status.*order-1  paid.*no state has the member 'stauts'"
 }
 
+@test "only a person hears that a reserved name hides a member of the state, and the advice prints it" {
+    local name
+    watched() { run -0 script -qec "esdb-fold --strict --per-stream -o csv $*" /dev/null </dev/null; }
+    esdb-append -q -t A -d version=own -d events=own -d stream=own -d stream_id=own -d state=own app
+    for name in version events stream stream_id state; do
+        watched app --fields $name
+        assert_regex "$output" "hint: with --per-stream, '$name' describes the stream; .* use (.*) in --fields"
+        prints own --per-stream app -R --fields "${BASH_REMATCH[1]}"
+    done
+    prints 0 --per-stream app -R --fields version
+    esdb-append -q -t A -d stream=same same
+    for options in 'app --fields version,state.version' 'order-2 --fields version,events,state' 'same --fields stream' \
+        'app --count true --fields version,state'; do
+        watched "$options"
+        refute_output --partial hint
+    done
+}
+
 @test "snapshots and projections save the whole state" {
     local whole
     whole=$(esdb-fold order-1)
