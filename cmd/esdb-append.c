@@ -25,12 +25,13 @@ static const struct cmd_tool tool = {
     .name = "esdb-append",
     .synopsis = "[options] [STREAM]",
     .summary = "append events from arguments or standard input",
-    .main_options = "data no-data type json lines csv expect store",
+    .main_options = "data type json lines map expect resume files",
     .examples = "esdb-append -t Placed -d total=12 -d note=late order-1\n"
-                "echo '{\"total\":12}' | esdb-append --json -t Placed order-1\n"
                 "echo '{\"event_type\":\"Placed\",\"data\":{\"total\":12}}' | esdb-append order-1\n"
                 "# Import a table; input may be compressed\n"
                 "esdb-append --csv -t Sale sales <sales.csv.gz\n"
+                "# Any JSON as the data of an event\n"
+                "echo '{\"total\":12}' | esdb-append --json -t Placed order-1\n"
                 "# Append only if the stream is at version 4\n"
                 "esdb-append -t Paid --no-data -e 4 order-1\n"
                 "# Append only if no order has booked this seat\n"

@@ -152,7 +152,8 @@ static void print_long_help(struct cmd_out *out, const struct cmd_tool *tool) {
     cmd_out_text(out, "\n");
     print_usage(out, tool);
     for (const struct es_option_group *g = tool->groups; g && g->title; g++) {
-        cmd_out_printf(out, "\n%s:\n", g->title);
+        if (g == tool->groups || strcmp(g->title, g[-1].title) != 0)
+            cmd_out_printf(out, "\n%s:\n", g->title);
         for (const struct es_option *o = g->options; o->help; o++)
             print_option(out, o);
     }

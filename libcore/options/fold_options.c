@@ -88,8 +88,8 @@ const struct es_option_group es_fold_groups[] = {
     ES_GROUP_FRESH,
     ES_GROUP_ARGUMENTS,
     ES_GROUP_STORE,
-    ES_GROUP_COLOR,
     {"Output", output_options},
+    ES_GROUP_COLOR,
     ES_GROUP_WARNINGS,
     {0},
 };

@@ -36,6 +36,22 @@ help_examples() {
     done
 }
 
+@test "esdb-append -h has the options that the README uses" {
+    esdb-append -h >short
+    grep -o 'esdb-append .*' "$REPO/README.md" | grep -o -e ' --[a-z-]*' | sort -u >used
+    grep -q -e --files used
+    while read -r option; do
+        grep -qE "^  (-., |    )$option " short || fail "$option is missing"
+    done <used
+}
+
+@test "no help has a heading twice" {
+    for tool in "$BUILD_DIR"/bin/*; do
+        "$tool" --help >long
+        assert_equal "$tool: $(grep -B 1 '^  ' long | grep '^[A-Z].*:$' | sort | uniq -d)" "$tool: "
+    done
+}
+
 @test "the tools know all options in the examples of their help" {
     needs_built esdb-raftd esdb-httpd
     for tool in "$BUILD_DIR"/bin/esdb-*; do help_examples "$tool" --help; done |
