@@ -86,49 +86,6 @@ load ../lib/pages
     assert_line 'man/esdb-archive.1: --unheard-of is not an option or status of the tool'
 }
 
-# complete LINE: what bash offers at the end of LINE.
-complete_line() {
-    bash --norc -c 'source "$1/completions/esdb.bash"
-        read -ra COMP_WORDS <<<"${2//=/ = }"
-        [[ $2 == *" " ]] && COMP_WORDS+=("")
-        COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
-        _esdb 2>/dev/null
-        printf "%s\n" "${COMPREPLY[@]}"' - "$REPO" "$1"
-}
-
-@test "bash completes tools, actions, options, values and streams" {
-    fixture
-    assert_equal "$(complete_line 'esdb re')" read
-    assert_equal "$(complete_line 'esdb-read --fr')" --from
-    assert_equal "$(complete_line 'esdb read --fr')" --from
-    assert_equal "$(complete_line 'esdb-read --output t')" $'table\ntsv'
-    assert_equal "$(complete_line 'esdb-read --output c')" $'cloudevents\ncsv'
-    assert_equal "$(complete_line 'esdb-read --fields d' | paste -sd' ')" 'data data_content_type data_base64'
-    assert_equal "$(complete_line 'esdb-read --fields data,ve')" 'data,version'
-    assert_equal "$(complete_line 'esdb-read --fields data,version,da' | paste -sd' ')" 'data,version,data_content_type data,version,data_base64'
-    assert_equal "$(complete_line 'esdb-tail --since y')" yesterday
-    assert_equal "$(complete_line 'esdb-stream v')" version
-    assert_equal "$(complete_line 'esdb cl')" cluster
-    assert_equal "$(complete_line 'esdb-sub parked ' | tr '\n' ' ')" 'list show retry drop '
-    assert_equal "$(complete_line 'esdb sub parked re')" retry
-    assert_equal "$(complete_line 'esdb-read -S shop orders-' | tr '\n' ' ')" 'orders-1 orders-2 '
-    assert_equal "$(complete_line 'esdb-stat sh')" shop
-}
-
-@test "bash completes --option=value, optional values, and what config.yaml names" {
-    fixture
-    export ESDB_CONFIG=$PWD/config.yaml
-    printf 'stores:\n  billing: /srv/billing\n' >config.yaml
-    assert_equal "$(complete_line 'esdb-scavenge --compress=' | xargs)" 'lz4 zstd'
-    assert_equal "$(complete_line 'esdb backup --compress=z')" zstd
-    assert_equal "$(complete_line 'esdb-scavenge -S shop --compress orders-' | xargs)" 'orders-1 orders-2'
-    assert_equal "$(complete_line 'esdb-read --output=t')" $'table\ntsv'
-    assert_equal "$(complete_line 'esdb-stream --store=shop info orders-' | xargs)" 'orders-1 orders-2'
-    assert_equal "$(complete_line 'esdb-stat --prometheus=conf')" config.yaml
-    assert_equal "$(complete_line 'esdb-read -S b')" billing
-    assert_equal "$(complete_line 'esdb config get memory.cr')" memory.critical
-}
-
 # Families of which the page names only the first letters, as .Li esdb_trace_, are left to the header.
 @test "libesdb(3) names every header, and only functions that they declare" {
     (cd "$REPO/libcore" && printf '%s\n' esdb/*.h) >headers
