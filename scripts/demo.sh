@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # demo.sh [cluster]: esdb at work on real input, and then as a cluster, or only that. `make demo` builds the tools and calls it.
 #
-# The input is this machine's package log, one stream per package; where there is none, the history of this repository,
-# one stream per top-level directory; where there is none either (a tarball), the list of files in this source tree.
-# Needs nothing beyond what every Debian machine has. Exits non-zero if a step fails.
+# The input is this machine's package log; where there is none, the history of this repository; where there is none either
+# (a tarball), the list of files in this source tree. Needs nothing beyond what every Debian machine has.
+# Exits non-zero if a step fails, or if an answer differs from what awk finds in the input.
 # From the environment: BUILD (build), DEMO_DIR (a new or empty directory, kept at the end), DEMO_LOG
 # (/var/log/dpkg.log), DEMO_LINES (how many of the newest lines of the log are taken, 100000).
 set -euo pipefail
@@ -18,12 +18,12 @@ if [ ! -x "$bin/esdb-append" ]; then
     exit 1
 fi
 export PATH="$bin:$PATH" LC_ALL=C.UTF-8
-unset ESDB_STORE
+unset ESDB_STORE ESDB_OUTPUT ESDB_COLOR
 log=${DEMO_LOG:-/var/log/dpkg.log}
 
 # ---- the directory, and its end --------------------------------------------------------------------------------------
 
-dir='' tail_pid='' step=''
+dir='' step=''
 declare -A node_pids=()
 
 # kill_node NAME
@@ -37,9 +37,6 @@ kill_node() {
 finish() {
     local status=$? node
     trap - EXIT
-    if [ -n "$tail_pid" ]; then
-        kill "$tail_pid" 2>/dev/null || true
-    fi
     for node in "${!node_pids[@]}"; do
         kill_node "$node"
         [ "$status" -ne 1 ] || tail -n 3 "$node.log" >&2
@@ -87,38 +84,31 @@ say() {
     printf '%s\n' "$@"
 }
 
+# A command may have several lines, and those after the first are indented.
 show() {
-    printf '%s$ %s%s\n' "$blue" "$1" "$plain"
+    printf '%s$ %s%s\n' "$blue" "${1//$'\n'/$'\n'    }" "$plain"
 }
 
-# run COMMAND [STATUS]: shows a command line, runs it, and demands the exit status STATUS (0).
-run() {
-    local wanted=${2:-0} status=0
+# set_up COMMAND: shows a command line, and runs it in this shell.
+set_up() {
     show "$1"
-    (eval "$1") || status=$?
-    # head goes away when it has enough, and SIGPIPE ends what stands before it.
-    case $status:$1 in 141:*'| head'*) status=0 ;; esac
+    eval "$1"
+}
+
+# run COMMAND [ANSWER [STATUS]]: shows a command line and runs it. It must print ANSWER (nothing) and exit with STATUS (0).
+run() {
+    local wanted=${3:-0} status=0 answer
+    show "$1"
+    answer=$(eval "$1") || status=$?
+    [ -z "$answer" ] || say "$answer"
     if [ "$status" -ne "$wanted" ]; then
         echo "demo: this command ended with status $status, not $wanted" >&2
         exit 1
     fi
-}
-
-now_ms() {
-    echo $(($(date +%s%N) / 1000000))
-}
-
-# wait_for_lines FILE N: waits until it has N lines, at most ten seconds.
-wait_for_lines() {
-    local tries=0
-    until [ "$(wc -l <"$1")" -ge "$2" ]; do
-        tries=$((tries + 1))
-        if [ "$tries" -gt 500 ]; then
-            echo "demo: $1 did not get its line $2 within ten seconds" >&2
-            exit 1
-        fi
-        sleep 0.02
-    done
+    if [ "$answer" != "${2:-}" ]; then
+        printf 'demo: the answer should have been:\n%s\n' "${2:-}" >&2
+        exit 1
+    fi
 }
 
 # ---- a cluster on the loopback address -------------------------------------------------------------------------------
@@ -138,7 +128,7 @@ start_node() {
     show "esdb-raftd ${*:2} 2>$1.log &"
     esdb-raftd "${@:2}" >"$1.log" 2>&1 </dev/null &
     node_pids[$1]=$!
-    run "esdb-cluster wait --healthy --timeout 60s -S ./$1"
+    run "esdb-cluster wait --healthy -S ./$1"
 }
 
 # A new node votes once it has caught up.
@@ -155,7 +145,7 @@ form_cluster() {
     run 'esdb-raftd --keygen a.key >a.pub'
     printf 'node: a\nstore: a\nstore_id: %s\nkey_file: a.key\nlisten: %s\n' \
         "$(cat /proc/sys/kernel/random/uuid)" "$(free_address)" >a.yaml
-    run 'cat a.yaml'
+    set_up 'cat a.yaml'
     start_node a -c a.yaml --bootstrap
     for node in b c; do
         run "esdb-cluster invite $node -S ./a >$node.invitation"
@@ -166,22 +156,23 @@ form_cluster() {
 
 show_cluster() {
     local node leader others
+    say 'esdb-raftd replicates a store to several machines. Here, all run on one.'
     unset ESDB_STORE
     umask 077 # an invitation is like a password
+    set_up 'export ESDB_TIMEOUT=60s'
     form_cluster
     say '' 'Any node takes an append, and confirms it once two have it on disk:'
-    run 'esdb-append -q -S ./c --timeout 60s -t OrderPlaced -d total=12 order-1'
+    run 'esdb-append -q -S ./c -t OrderPlaced -d total=12 order-1'
 
     leader=$(esdb-cluster status -S ./c --json | sed 's/.*"leader":"\([abc]\)".*/\1/')
     say '' "The leader is $leader. Without it, the others elect a new one:"
     show "kill -KILL ${node_pids[$leader]}"
     kill_node "$leader"
     mapfile -t others < <(printf '%s\n' "${!node_pids[@]}" | sort)
-    run "esdb-append -q -S ./${others[0]} --timeout 60s -t OrderPaid -d paid=true order-1"
+    run "esdb-append -q -S ./${others[0]} -t OrderPaid -d paid=true order-1"
     for node in "${others[@]}"; do
-        run "esdb-read -S ./$node --consistent order-1 --fields version,event_type,data"
+        run "esdb-read -S ./$node --consistent order-1 -o data" $'{"total":12}\n{"paid":true}'
         esdb-read -S "./$node" order-1 >"$node.jsonl"
-        [ "$(wc -l <"$node.jsonl")" -eq 2 ]
     done
     cmp "${others[@]/%/.jsonl}"
     say 'The two remaining nodes have the same events. The demo now stops them.'
@@ -193,32 +184,19 @@ if [ "${1:-}" = cluster ]; then
     exit
 fi
 
-# ---- the input: lines of text, and events.awk, which makes an event of each -------------------------------------------
+# ---- the input: input.txt, with lines like "DATE TIME ACTION NAME ..." -----------------------------------------------
 
-# Text that is to stand in JSON: quotes, backslashes and control characters escaped, bytes that are not UTF-8 left out.
-common_awk='
-function quoted(s,    i, c, r) {
-    if (s !~ /[\\"\001-\037\177]/)
-        return "\"" s "\""
-    for (i = 1; i <= length(s); i++) {
-        c = substr(s, i, 1)
-        r = r (c == "\\" || c == "\"" ? "\\" c : c in code ? sprintf("\\u%04x", code[c]) : c)
-    }
-    return "\"" r "\""
+# Leaves out control characters, and bytes that are not UTF-8.
+only_text() {
+    tr -d '\000-\011\013-\037\177' | iconv -c -f UTF-8 -t UTF-8 || true
 }
-function name(s) { gsub(/[\001-\040\177]/, "-", s); return substr(s, 1, 100) }
-function member(key, value) { return value == "" ? "" : quoted(key) ":" quoted(value) "," }
-function event(stream, type, members) {
-    sub(/,$/, "", members)
-    printf "{\"stream_id\":%s,\"event_type\":%s,\"data\":{%s}}\n", quoted(name(stream)), quoted(type), members
-}
-BEGIN {
-    for (i = 1; i < 32; i++) code[sprintf("%c", i)] = i
-    code[sprintf("%c", 127)] = 127
-}'
 
-only_utf8() {
-    iconv -c -f UTF-8 -t UTF-8 || true
+# choose_action ACTION...: sets action to the first one that has two lines, so that one can come later. Fails if none has.
+choose_action() {
+    for action; do
+        [ "$(grep -c "^[^ ]* [^ ]* $action " input.txt)" -lt 2 ] || return 0
+    done
+    return 1
 }
 
 from_package_log() {
@@ -229,178 +207,143 @@ from_package_log() {
             if [ -r "$log.$n" ]; then cat "$log.$n"; fi
         done
         if [ -r "$log" ]; then cat "$log"; fi
-    } | only_utf8 | grep -E '^[0-9-]+ [0-9:]+ [a-z]+ [a-z]' | tail -n "${DEMO_LINES:-100000}" >input.txt || true
-    [ -s input.txt ] || return 1
-    what="the package log of this machine, $log"
-    streams='one stream a package, pkg-NAME' sample=2p pattern='pkg-*' type=PackageInstalled live=Held
-    cat >events.awk <<'AWK'
-# Lines of dpkg.log: DATE TIME ACTION PACKAGE:ARCH OLD NEW, or DATE TIME status STATE PACKAGE:ARCH VERSION.
-BEGIN {
-    types["install"] = "PackageInstalled"; types["upgrade"] = "PackageUpgraded"; types["remove"] = "PackageRemoved"
-    types["purge"] = "PackagePurged"; types["configure"] = "PackageConfigured"; types["trigproc"] = "TriggersRun"
-    types["disappear"] = "PackageDisappeared"
-}
-function package(text) { return "pkg-" substr(text, 1, index(text ":", ":") - 1) }
-function arch(text) { return index(text, ":") ? substr(text, index(text, ":") + 1) : "" }
-function version(text) { return text == "<none>" ? "" : text }
-{ time = member("time", $1 "T" $2) }
-$3 == "status" {
-    event(package($5), "StatusChanged", member("status", $4) member("version", version($6)) \
-        member("arch", arch($5)) time)
-    next
-}
-$3 in types {
-    gone = $3 == "remove" || $3 == "purge"
-    same = gone || $3 == "configure" || $3 == "trigproc"
-    event(package($4), types[$3], member("version", version(same ? $5 : $6)) member("from", version(same ? "" : $5)) \
-        member("arch", arch($4)) time)
-    next
-}
-{
-    text = $0
-    sub(/^[^ ]+ [^ ]+ [^ ]+ /, "", text)
-    event("dpkg", $3 == "startup" ? "RunStarted" : "Other", member("what", text) time)
-}
-AWK
+    } | only_text | grep -E '^[0-9-]+ [0-9:]+ [a-z]+ [a-z]' | tail -n "${DEMO_LINES:-100000}" >input.txt || true
+    what='the package log of this machine' stream=dpkg
+    choose_action install upgrade remove
 }
 
 from_git() {
     local place
     command -v git >/dev/null && place=$(git -C "$top" rev-parse --show-toplevel 2>/dev/null) || return 1
     [ "$(cd "$place" && pwd -P)" = "$(cd "$top" && pwd -P)" ] || return 1
-    git -C "$top" log --reverse --no-renames --name-status --date=iso-strict \
-        --format='commit %h%x09%ad%x09%an' 2>/dev/null | only_utf8 | grep . >input.txt || return 1
-    what='the history of this repository, as git log prints it'
-    streams='one stream a top-level directory, dir-NAME' pattern='dir-*' type=FileAdded live=Reviewed sample=1,2p
-    cat >events.awk <<'AWK'
-# Lines of git log --name-status: "commit HASH<tab>DATE<tab>AUTHOR", then "A|M|D<tab>PATH" for each file of the commit.
-BEGIN { FS = "\t"; types["A"] = "FileAdded"; types["M"] = "FileModified"; types["D"] = "FileDeleted" }
-$1 ~ /^commit / {
-    commit = member("commit", substr($1, 8)) member("author", $3) member("time", $2)
-    event("commits", "Committed", commit)
-    next
-}
-{
-    path = $2
-    slash = index(path, "/")
-    type = $1 in types ? types[$1] : "FileChanged"
-    event(slash ? "dir-" substr(path, 1, slash - 1) : "dir-.", type, member("path", path) commit)
-}
-AWK
+    git -C "$top" log --reverse --no-renames --name-status --date=format:'%F %T' --format='@%x09%ad' 2>/dev/null |
+        awk -F '\t' '$1 == "@" { time = $2 } /^[A-Z]\t/ { print time, $1 == "A" ? "add" : $1 == "D" ? "delete" : "edit", $2 }' |
+        cut -b -80 | only_text >input.txt
+    what='the history of this repository' stream=git
+    choose_action edit add
 }
 
 from_files() {
     (cd "$top" && find . \( -name .git -o -name 'build*' \) -prune -o -type f ! -name $'*\n*' \
-        -printf '%TY-%Tm-%TdT%TH:%TM:%.2TS\t%s\t%P\n') | only_utf8 | sort >input.txt
-    [ -s input.txt ] || return 1
-    what='the list of the files in this source tree, as find prints it'
-    streams='one stream a top-level directory, dir-NAME' pattern='dir-*' type=FileSeen live=Reviewed sample=2p
-    cat >events.awk <<'AWK'
-# Lines of find: TIME<tab>BYTES<tab>PATH.
-BEGIN { FS = "\t" }
-{
-    path = $0
-    sub(/^[^\t]*\t[^\t]*\t/, "", path)
-    slash = index(path, "/")
-    event(slash ? "dir-" substr(path, 1, slash - 1) : "dir-.", "FileSeen", \
-        member("path", path) "\"bytes\":" $2 + 0 "," member("time", $1))
-}
-AWK
+        -printf '%TY-%Tm-%Td %TH:%TM:%.2TS write %P\n') | cut -b -80 | only_text | sort >input.txt
+    what='the list of the files in this source tree' stream=tree
+    choose_action write
 }
 
 from_package_log || from_git || from_files || {
     echo 'demo: found nothing to read: no package log, no git history, no files' >&2
     exit 1
 }
-{
-    printf '%s\n' "$common_awk"
-    cat events.awk
-} >whole.awk && mv whole.awk events.awk
-lines=$(wc -l <input.txt)
+file=$stream.log selected=${action}s
+
+# The demo begins with the log as it was before the last two lines of the action, or before the second of only two.
+first_new_line=$(awk -v action="$action" '$3 == action && n++ { before = last; last = NR } END { print before ? before : last }' input.txt)
+head -n $((first_new_line - 1)) input.txt >"$file"
+tail -n "+$first_new_line" input.txt >new-lines
+
+# ---- the answers, from the file alone --------------------------------------------------------------------------------
+
+# field N [FILE]: prints that field of each line of the action.
+field() {
+    awk -v action="$action" -v n="$1" '$3 == action { print $n }' "${2:-$file}"
+}
+
+busiest_days() {
+    field 1 | sort | uniq -c | sort -k 1,1nr -k 2 | awk 'NR <= 3 { printf "{\"date\":\"%s\",\"count\":%d}\n", $2, $1 }'
+}
+
+# state COUNT DATE
+state() {
+    printf '{"count":%d,"last":"%s"}\n' "$1" "$2"
+}
 
 # ---- the demo --------------------------------------------------------------------------------------------------------
 
+import="esdb-append -q --lines -t Line --resume import --files $file $stream"
+is_action="'.data.action == \"$action\"'"
+
+show_import() {
+    title '1. Import a log, as often as you like'
+    say 'A store is a directory, and needs no server. esdb-append adds events to a' \
+        "stream in it. Here, each line becomes an event of the stream \"$stream\"."
+    # shellcheck disable=SC2016 # shown as it would be typed
+    set_up 'esdb-init store && export ESDB_STORE=$PWD/store'
+    run "$import"
+    say 'With --resume, a second run adds no line twice. esdb-read counts them:'
+    run "$import"
+    run "esdb-read $stream --count" "$(wc -l <"$file")"
+}
+
+show_question() {
+    title '2. Inspect the log with jq'
+    say 'esdb-read selects, counts and prints events. --parse splits each line into' \
+        "fields, and --select takes a jq filter. Which days had the most $selected?"
+    set_up "line='<date> <time> <action> <name> <_>'"
+    run "esdb-read $stream --parse \"\$line\" --select $is_action \\
+--count-by .data.date --top 3" "$(busiest_days)"
+}
+
+show_subscription() {
+    title '3. Tail a stream as a durable subscription'
+    say 'esdb-tail follows a stream, and prints each event or runs a command for it.' \
+        'With --name, the store remembers how far it got. --once suits a cron job.'
+    run "esdb-tail --name audit $stream --parse \"\$line\" \\
+--select $is_action --once | wc -l" "$(field 1 | wc -l)"
+    say "The log grows, and the next run gets only the new $selected:"
+    run "cat new-lines >>$file"
+    run "$import"
+    run 'esdb-tail --name audit --once --fields data.name -R' "$(field 4 new-lines)"
+}
+
+show_pipe() {
+    title '4. Pipe events between commands'
+    say "Events come and go as lines of JSON. This gives the $selected their own stream:"
+    run "esdb-read $stream --parse \"\$line\" --select $is_action -o data |
+esdb-append -q --json --map type=.action $selected"
+    run "esdb-read $selected -n 1 --fields version,type,data.date" \
+        "{\"version\":0,\"type\":\"$action\",\"data.date\":\"$(field 1 | sed -n 1p)\"}"
+}
+
+show_state() {
+    local count version last today append fold="esdb-fold $selected --reduce \"\$tally\""
+    count=$(field 1 | wc -l) last=$(field 1 | tail -n 1) today=$(date +%F)
+    version=$((count - 1))
+    title '5. Script event sourcing: state, snapshots and conflicts'
+    say 'esdb-fold computes a state from the events:'
+    set_up "tally='.count += 1 | .last = \$event.data.date'"
+    run "$fold --save-snapshot" "$(state "$count" "$last")"
+    say 'A snapshot is a saved state, so that old events need not be read again.' \
+        'esdb-snapshot loads it, and can also save the state of your own program.'
+    run "esdb-snapshot load $selected" "$(state "$count" "$last")"
+    say 'esdb-scavenge removes old events and frees their space, by default only those' \
+        'that a snapshot covers. One event is left, and the state is still the same:'
+    run "esdb-scavenge -q --keep 1 $selected"
+    run "esdb-stream list $selected" "{\"stream_id\":\"$selected\",\"count\":1,\"first_version\":$version,\"last_version\":$version}"
+    run "$fold" "$(state "$count" "$last")"
+    say '' "Two jobs have both read version $version, and append only if it is still the last:"
+    append="esdb-append -q --expect $version -t $action -d date=$today $selected"
+    run "$append"
+    run "$append" '' 3
+    say 'That conflict ended the second with status 3. Only the first was stored:'
+    run "$fold" "$(state $((count + 1)) "$today")"
+}
+
 printf '%sesdb: an event store made of Unix tools%s\n' "$bold" "$plain"
-say "Input: $what." \
-    "It has $lines lines. The working directory is $dir;" \
-    'input.txt holds the lines.'
+say "The input is $what, copied to $file." 'The answers below are checked against that file with awk.'
+set_up "grep -m 1 ' $action ' $file | cut -c -80"
+set_up "wc -l $file"
+show_import
+show_question
+show_subscription
+show_pipe
+show_state
 
-title '1. What a line of input becomes: an event'
-say "events.awk ($(wc -l <events.awk) lines of awk) converts each line to JSON."
-run "sed -n $sample input.txt"
-run "sed -n $sample input.txt | awk -f events.awk | fold -w 78"
-
-title '2. A store is a directory; events go in by a pipe'
-run 'esdb-init store'
-export ESDB_STORE=$dir/store
-# shellcheck disable=SC2016 # shown as it would be typed
-show 'export ESDB_STORE=$PWD/store'
-begin=$(now_ms)
-run 'awk -f events.awk input.txt | esdb-append --quiet'
-took=$(($(now_ms) - begin))
-[ "$took" -gt 0 ] || took=1
-run 'esdb-read --all --count'
-[ "$(esdb-read --all --count)" -eq "$lines" ]
-say "$lines lines became $lines events on the disk in $took ms, awk included:" \
-    "$((lines * 1000 / took)) events a second. (make bench measures esdb alone.)"
-
-title '3. What is in the store'
-run 'esdb-stat'
-say '' "There is $streams:"
-run 'esdb-stream list --count'
-run "esdb-stream list '$pattern' | head -n 5"
-
-# The stream to look at: the first of five to ten events, else the longest.
-stream=$(esdb-stream list "$pattern" | sed 's/^{"stream_id":"\([A-Za-z0-9.+_-]*\)","count":\([0-9]*\),.*/\2 \1/' |
-    awk '$2 == "" || found { next } $1 >= 5 && $1 <= 10 { found = 1 } found || $1 > n { n = $1; s = $2 } END { print s }')
-[ -n "$stream" ]
-
-title '4. Events come out by a pipe, or as a table'
-run "esdb-read $stream -n 1 | fold -w 78"
-say '' 'One stream, from its beginning; at most ten events. Versions count from 0:'
-run "esdb-read $stream -n 10 --output table --fields version,event_type,data"
-say '' 'How many events of one type are there, in all streams?'
-run "esdb-read --all -t $type --count"
-say '' 'The newest three events of the store, newest first:'
-run 'esdb-read --all --reverse -n 3 --fields position,stream_id,event_type'
-
-title '5. Following: esdb-tail prints what is there, then what comes'
-run_tail="esdb-tail $stream -n 1 --fields version,event_type"
-show "$run_tail &"
-: >tail.out
-$run_tail >>tail.out &
-tail_pid=$!
-wait_for_lines tail.out 1
-sed 's/^/tail>  /' tail.out
-version=$(esdb-stream version "$stream")
-run "echo '{\"data\":\"live\"}' | esdb-append -t $live $stream | fold -w 78"
-wait_for_lines tail.out 2
-say 'That was the receipt: the event is on the disk. The follower has seen it:'
-sed -n '2,$s/^/tail>  /p' tail.out
-[ "$(sed -n 2p tail.out)" = "{\"version\":$((version + 1)),\"event_type\":\"$live\"}" ]
-kill "$tail_pid"
-wait "$tail_pid"
-tail_pid=''
-
-title '6. Expected versions: of two who decide at once, one wins'
-version=$(esdb-stream version "$stream")
-run "esdb-stream version $stream"
-say "Two programs have read version $version and both try to append:"
-run "echo '{\"data\":\"first\"}' | esdb-append -q -t $live -e $version $stream"
-run "echo '{\"data\":\"second\"}' | esdb-append -q -t $live -e $version $stream" 3
-say 'The second one exited with status 3 and wrote nothing: it must read again.'
-
-title '7. Verifying: every byte of the store is read and checked'
-run 'esdb-verify'
-
-title '8. A copy by a pipe is the same store'
-run 'esdb-read --all | esdb-append -q -S ./copy --create --preserve'
-run 'esdb-read --all >events.jsonl'
-run 'esdb-read --all -S ./copy | cmp - events.jsonl && echo same'
-
+title '6. A cluster of three nodes goes on without its leader'
 if [ -x "$bin/esdb-raftd" ]; then
-    title '9. A cluster of three nodes goes on without its leader'
     show_cluster
+else
+    say 'esdb-raftd replicates a store to several machines. This build lacks it;' \
+        'docs/reference/compiling.md names the libraries that it needs.'
 fi
 
 step='the end'

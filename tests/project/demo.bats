@@ -36,15 +36,20 @@ source_tree() {
     echo >"$1/cmd/"$'not \xff UTF-8, \xc3\xa9 is'
 }
 
-# The demo succeeded: it showed every part, and said what it did with the directory.
+# The demo succeeded, which means that its answers were right. It showed every part, and no tool warned.
 assert_demo() {
     assert_success
-    for part in 1 2 3 4 5 6 7 8; do assert_output --regexp "(^|"$'\n'")$part\. "; done
-    assert_output --partial 'tail>  '
-    assert_output --regexp 'expected version [0-9]+, found [0-9]+'
-    assert_output --regexp $'\n''ok: [0-9]+ events of'
-    assert_output --partial $'\nsame\n'
-    refute_output --partial 'demo: '
+    for part in 1 2 3 4 5 6; do assert_line --regexp "^$part\. "; done
+    assert_line --regexp '^esdb-append: [a-z]+: expected version [0-9]+, found [0-9]+'
+    refute_output --regexp 'demo: |warning: |hint: '
+}
+
+# build_without TOOL: makes $BUILD a build that lacks this tool. Without esdb-raftd, the demo is much quicker.
+build_without() {
+    mkdir -p partial/bin
+    ln -s "$BUILD_DIR"/bin/* partial/bin/
+    rm -f "partial/bin/$1"
+    BUILD=$PWD/partial
 }
 
 @test "the demo shows this machine's package log, or a fallback, and cleans up" {
@@ -55,55 +60,73 @@ assert_demo() {
     assert_output ''
 }
 
-@test "a package log becomes one stream per package" {
+@test "the demo answers from the package log, explains the six main tools, and works without esdb-raftd" {
     package_log >dpkg.log
+    build_without esdb-raftd
     export DEMO_DIR="$PWD/kept here"
-    run "$REPO/scripts/demo.sh"
+    ESDB_OUTPUT=csv run "$REPO/scripts/demo.sh"
     assert_demo
-    assert_output --partial "It has 30 lines."
+    assert_line '19 dpkg.log'
+    assert_line '{"date":"2025-06-24","count":3}'
+    assert_output --partial $'-R\nlib4:amd64\nlib5:amd64\n'
+    assert_line '{"count":5,"last":"2025-06-24"}'
+    assert_output --partial 'This build lacks it'
     assert_output --partial "$DEMO_DIR/store"
-    export ESDB_STORE=$DEMO_DIR/store
-    run esdb-read pkg-lib2 --to 29 --fields version,event_type,data
-    assert_output '{"version":0,"event_type":"PackageInstalled","data":{"version":"1.2-1~deb12u1","arch":"amd64","time":"2025-06-24T14:36:22"}}
-{"version":1,"event_type":"StatusChanged","data":{"status":"half-installed","version":"1.2-1~deb12u1","arch":"amd64","time":"2025-06-24T14:36:22"}}
-{"version":2,"event_type":"StatusChanged","data":{"status":"unpacked","version":"1.2-1~deb12u1","arch":"amd64","time":"2025-06-24T14:36:22"}}
-{"version":3,"event_type":"PackageConfigured","data":{"version":"1.2-1~deb12u1","arch":"amd64","time":"2025-06-24T14:36:22"}}
-{"version":4,"event_type":"StatusChanged","data":{"status":"installed","version":"1.2-1~deb12u1","arch":"amd64","time":"2025-06-24T14:36:22"}}'
-    run esdb-stream list --count
-    assert_output 6
+    sed -n '/^## Tools/,/^The others/s/^| `\(esdb-[a-z]*\)` |.*/\1/p' "$REPO/README.md" >tools
+    assert_equal "$(xargs <tools)" 'esdb-append esdb-read esdb-tail esdb-snapshot esdb-scavenge esdb-raftd'
+    while read -r tool; do assert_line --regexp "^([^\$ ].*)?$tool [a-z]+s\b"; done <tools
+    esdb-read -S "$DEMO_DIR/store" dpkg -o data | cmp - dpkg.log
 }
 
 @test "rotated package logs come first, compressed ones too, and unrelated lines are skipped" {
     package_log | sed -n 1,6p | gzip >dpkg.log.2.gz
     package_log | sed -n 7,12p >dpkg.log.1
     { echo 'something else'; package_log | sed -n 13,18p; } >dpkg.log
+    build_without esdb-raftd
     DEMO_DIR=kept run "$REPO/scripts/demo.sh"
     assert_demo
-    assert_output --partial 'It has 18 lines.'
-    package_log | sed -n 1,18p | cmp - kept/input.txt
+    package_log | sed -n 1,18p | cmp - kept/dpkg.log
 }
 
-@test "without a package log, the demo uses the repository's history" {
+@test "the newest lines of a package log are enough if they have two upgrades" {
+    { package_log; package_log | sed 's/ install / upgrade /'; } >dpkg.log
+    build_without esdb-raftd
+    DEMO_LINES=11 run "$REPO/scripts/demo.sh"
+    assert_demo
+    assert_line '{"count":2,"last":"2025-06-24"}'
+    assert_output --partial 'the most upgrades'
+}
+
+@test "days with equally many installs are no wrong answer" {
+    package_log | sed 's/^2025-06-24 14:36:2\(.\)/2025-06-2\1 14:36:20/' | tac >dpkg.log
+    package_log >>dpkg.log
+    build_without esdb-raftd
+    run "$REPO/scripts/demo.sh"
+    assert_demo
+}
+
+@test "with too short a package log, the demo uses the repository's history" {
+    package_log | sed -n 1,6p >dpkg.log
     source_tree tree
     git -C tree init -q
     git -C tree add -A
-    git -C tree -c user.name='Anna "A" Müller' -c user.email=a@localhost commit -q -m first
-    DEMO_DIR=kept run tree/scripts/demo.sh
+    git -C tree -c user.name=Anna -c user.email=a@localhost commit -q -m first
+    build_without esdb-raftd
+    run tree/scripts/demo.sh
     assert_demo
     assert_output --partial 'history of this repository'
-    run jq -r '.data.author' <(esdb-read -S ./kept/store commits)
-    assert_output 'Anna "A" Müller'
-    run esdb-read -S ./kept/store 'dir-*' -t FileAdded --count
-    assert_output 8
+    assert_line --partial '{"count":8,'
 }
 
 @test "without either, the demo uses the files of the source tree, whatever their names" {
     source_tree 'a tree'
+    build_without esdb-raftd
     DEMO_DIR=kept run 'a tree/scripts/demo.sh'
     assert_demo
     assert_output --partial 'list of the files'
-    run jq -r 'select(.data.path | test("file") | not).data.path' <(esdb-read -S ./kept/store dir-cmd -t FileSeen)
-    assert_output $'cmd/a "quoted" back\\slash \t tab\ncmd/not  UTF-8, é is'
+    run -0 esdb-read -S ./kept/store tree -o data
+    assert_line --partial ' write cmd/a "quoted" back\slash  tab'
+    assert_line --partial ' write cmd/not  UTF-8, é is'
 }
 
 @test "the demo works for an unprivileged user, in a path with a space, without a terminal" {
@@ -117,28 +140,25 @@ assert_demo() {
     assert_demo
 }
 
-@test "the demo's own text fits an 80-column terminal" {
+@test "the demo fits an 80-column terminal, and gets no hint there" {
     command -v script >/dev/null || skip 'needs script'
-    place=$(mktemp -d /tmp/demo.XXXXXX) # a short path
-    package_log >"$place/dpkg.log"
-    mkdir "$place/d"
-    NO_COLOR=1 DEMO_LOG=$place/dpkg.log DEMO_DIR=$place/d run script -qec "stty cols 80; '$REPO/scripts/demo.sh'" /dev/null
-    rm -rf "$place"
-    assert_success
-    # Longer lines are data: JSON, the store's page, and the path printed at the end.
-    run awk '{ sub(/\r$/, ""); gsub(/…/, ".") } length > 80 && !/^(id|log) / && !/^\{/ && !/^  export/' <<<"$output"
+    package_log | sed 's/ lib/ lib-with-a-name-as-long-as-those-of-the-longest-packages-/' >dpkg.log
+    NO_COLOR=1 run script -qec "stty cols 80; '$REPO/scripts/demo.sh'" /dev/null </dev/null
+    assert_demo
+    run -0 awk '{ sub(/\r$/, "") } length > 80' <<<"$output"
     assert_output ''
 }
 
-@test "a failing step fails the demo, which still cleans up" {
+@test "a failing step or a wrong answer fails the demo, which still cleans up" {
     package_log >dpkg.log
-    mkdir -p broken/bin
-    cp "$BUILD_DIR"/bin/* broken/bin/
-    printf '#!/bin/sh\nexit 5\n' >broken/bin/esdb-verify
-    chmod +x broken/bin/esdb-verify
-    BUILD=$PWD/broken run "$REPO/scripts/demo.sh"
-    assert_failure
-    assert_output --partial 'demo: failed at: 7. Verifying'
+    build_without esdb-snapshot
+    printf '#!/bin/sh\nexit 5\n' >partial/bin/esdb-snapshot
+    chmod +x partial/bin/esdb-snapshot
+    run -1 "$REPO/scripts/demo.sh"
+    assert_output --partial 'demo: failed at: 5. Script'
+    printf '#!/bin/sh\necho {}\n' >partial/bin/esdb-snapshot
+    run -1 "$REPO/scripts/demo.sh"
+    assert_output --partial $'demo: the answer should have been:\n{"count":5,'
     run ls -A tmp
     assert_output ''
 }
