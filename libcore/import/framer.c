@@ -11,6 +11,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
@@ -163,10 +164,23 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
         es_ingest_refuse(&f->ingest, text);
 }
 
+/* A time that a map takes from the input can stay in the data instead. */
+static void advise_log_time(const struct esdb_import_options *o, char *out, size_t room) {
+    const struct esdb_text map = es_mapping_of(o, FMT_KEY_EPOCH_US);
+    char path[64] = "PATH";
+
+    *out = '\0';
+    if (!map.at)
+        return;
+    if (es_mapping_is_path(map) && FMT_LEN(".data") + map.len < sizeof path)
+        snprintf(path, sizeof path, ".data%.*s", (int)map.len, map.at);
+    snprintf(out, room, "; or do not map the time, and read with --log-time %s", ES_SHELL_WORD(path));
+}
+
 /* Checks that preserved times do not decrease. The append checks this, too, but does not know the line. If events may
  * already exist, only the append can decide. */
 static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
-    char text[300], newest[ES_RFC3339_ROOM], own[ES_RFC3339_ROOM];
+    char text[sizeof f->ingest.bad.text], other_way[140], newest[ES_RFC3339_ROOM], own[ES_RFC3339_ROOM];
     bool is_older = e->epoch_us < f->newest_us;
 
     if (e->epoch_us == 0 || f->ingest.dialect.may_step_back)
@@ -184,10 +198,11 @@ static bool check_time(struct es_framer *f, const struct esdb_new_event *e) {
 
     es_rfc3339(e->epoch_us, ES_TO_MICROSECONDS, own);
     es_rfc3339(f->newest_us, ES_TO_MICROSECONDS, newest);
-    snprintf(text, sizeof text, "the time %s is before that of %s, %s; %s%s", own,
+    advise_log_time(f->o, other_way, sizeof other_way);
+    snprintf(text, sizeof text, "the time %s is before that of %s, %s; %s%s%s", own,
              f->is_stores ? "the store's newest event (system events count, too)" : "the previous event", newest,
              f->is_stores ? "import older history first, into a new store" : advice,
-             f->o->system ? "" : ", or keep the order with --raise-times");
+             f->o->system ? "" : ", or keep the order with --raise-times", other_way);
     es_ingest_refuse(&f->ingest, text);
     return false;
 }
