@@ -19,6 +19,7 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/seen_option.h"
+#include "cmd/select/time_hints.h"
 #include "libcore/archive/cursor/archive_read.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
@@ -264,6 +265,23 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
+/* Whoever reads in a pager may never get to the end, so the hint about times comes first there. */
+static void take_first_event(esdb *db, const struct esdb_query *q, struct answer *a, const struct esdb_event *e) {
+    const bool may_lack_fields = a->tally && cmd_has("parse"); /* it makes only those that the tally reads */
+
+    if (!(q->flags & ESDB_REVERSE) && !may_lack_fields)
+        cmd_note_first_event(e);
+    if (a->tally)
+        cmd_hint_at_text_data(e);
+    if (is_silent(a))
+        return;
+    cmd_progress_end(&a->progress);
+    if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
+        cmd_pager_begin();
+    if (cmd_pager_is_running())
+        cmd_hint_at_times(db, q, false);
+}
+
 static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_cursor *merged,
                       const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text prepared = merged ? es_archive_cursor_prepared(merged, e) : (struct esdb_text){0};
@@ -271,13 +289,7 @@ static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_
     if (prepared.len == 0)
         prepared = es_cursor_prepared(stored, e);
     a->last_position = e->position;
-    if (a->count++ == 0 && !is_silent(a)) {
-        cmd_progress_end(&a->progress);
-        if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
-            cmd_pager_begin();
-    }
-    if (a->tally && a->count == 1)
-        cmd_hint_at_text_data(e);
+    a->count++;
     if (a->tally) {
         int rc = cmd_count_by_add(a->tally, e, prepared, err);
 
@@ -394,6 +406,8 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
             break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count >= a->progress_due))
             show_progress(a, q, stored, merged);
+        if (rc == 0 && a->count == 0)
+            take_first_event(db, q, a, &e);
         if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, merged, &e, &err)) == 0))
             continue;
         cmd_progress_end(&a->progress);
@@ -512,6 +526,8 @@ int main(int argc, char **argv) {
         explain_missing_stream(&args);
     if (status == 0)
         status = past ? past : missing;
+    if (status == 0 || (status == ES_EXIT_NOT_FOUND && cmd_has("as-of")))
+        cmd_hint_at_times(db, &q, a.count == 0 && !cmd_wants_only_hints(&q));
     if (status == 0)
         cmd_hint_at_result(db, &q, a.count, !is_silent(&a));
     if (status == 0 && a.count > 0 && a.count == q.limit)

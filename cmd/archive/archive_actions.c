@@ -7,6 +7,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/time_hints.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_moved.h"
 #include "libcore/archive/archive_policy_places.h"
@@ -106,7 +107,8 @@ static int take_events(esdb *db, esdb_archive_cursor *c, const struct cmd_archiv
                 cmd_progress_end(&progress);
             cmd_print_event(cmd_stdout(), &e);
         }
-        *count += rc == 0;
+        if (rc == 0 && (*count)++ == 0)
+            cmd_note_first_event(&e);
         if (rc < 0) {
             cmd_progress_end(&progress);
             cmd_print_flush(cmd_stdout());
@@ -158,6 +160,8 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
     if (status == 0 &&
         (count == 0 || r->q.stream_count > 1)) /* an event of the only stream shows that there is an archive */
         status = cmd_check_archived(a, &r->q);
+    if (status == 0)
+        cmd_hint_at_times(db, &r->q, count == 0);
     return status == 0 && r->exit_status && count == 0 ? ES_EXIT_NOT_FOUND : status;
 }
 

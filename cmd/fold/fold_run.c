@@ -14,6 +14,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
+#include "cmd/select/time_hints.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/filter/mistakes.h"
@@ -147,6 +148,10 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         cmd_out_flush(cmd_stdout());
         cmd_suggest_for_empty(db, &r->query);
     }
+    if (status == 0 && !r->name && es_is_watched()) {
+        cmd_out_flush(cmd_stdout());
+        cmd_hint_at_times(db, &r->query, folded == 0);
+    }
     if (status == 0 && folded > 0)
         cmd_fold_hint_at_fields();
     if (status == 0 && folded > 1 && merges_category(r))
@@ -252,6 +257,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     missing = r->absent.at || r->name || cmd_link_selected() ? 0 : cmd_check_streams(db, &r->query, "no such stream");
     /* A single missing stream has no state. */
     status = missing && !(r->options.flags & ESDB_FOLD_PER_STREAM) ? missing : print_states(db, r, fold);
+    if (status == ES_EXIT_NOT_FOUND && cmd_has("as-of"))
+        cmd_hint_at_times(db, &r->query, true);
     skipped = report_skipped(fold);
     past = status == 0 || status == ES_EXIT_NOT_FOUND ? check_past(db, r, fold) : 0;
     esdb_fold_close(fold);

@@ -1,5 +1,6 @@
 /* link_edit.c: esdb-link create, start, stop and delete. */
 #include "cmd/link/link_actions.h"
+#include "cmd/select/time_hints.h"
 #include "libcore/retention/parked_copies.h"
 
 int cmd_link_create(esdb *db, const struct link_request *r) {
@@ -10,6 +11,8 @@ int cmd_link_create(esdb *db, const struct link_request *r) {
 
     if (rc == 0)
         rc = esdb_link_create(db, fmt_text(r->names[0]), &d, &err);
+    if (rc == 0)
+        cmd_hint_at_start_time(db, &r->selection, r->from.epoch_us);
     if (rc == 1)
         rc = err.code = ESDB_EINCOMPLETE;
     return cmd_report(rc, &err);

@@ -97,6 +97,10 @@ void cmd_pager_begin(void) {
     close(ends[1]);
 }
 
+bool cmd_pager_is_running(void) {
+    return pager > 0;
+}
+
 /* ---- only if the output is long ---- */
 
 static struct {

@@ -2,8 +2,11 @@
 #ifndef CMD_OUTPUT_PAGER_H
 #define CMD_OUTPUT_PAGER_H
 
+#include <stdbool.h>
+
 /* Redirects standard output, and messages for the same terminal, to $PAGER (default: less); the tool exits after the pager. Does nothing if there is no pager, or $PAGER is empty or cat. */
 void cmd_pager_begin(void);
+bool cmd_pager_is_running(void);
 
 /* Does the same once the output is too long for the terminal, and holds it back until that is known. Does nothing unless
  * standard output is a terminal. */

@@ -5,14 +5,11 @@
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
 #include "cmd/select/any_event.h"
-#include "cmd/select/misspelt.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/reader_checks.h"
-
-#define DAY_US UINT64_C(86400000000)
 
 static bool has_hinted_at_text;
 
@@ -114,59 +111,6 @@ static void hint_at_distinct(void) {
 
 /* ---- ranges ---- */
 
-/* The day of the first event does not count, because a date alone means its midnight. */
-static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
-    struct esdb_query all;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-
-    esdb_query_init(&all);
-    all.flags |= ESDB_ALL;
-    all.limit = 1;
-    if (esdb_cursor_resume(db, &all, NULL, 0, &cursor, NULL) != 0)
-        return false;
-
-    bool is_before = esdb_cursor_next(cursor, &e, NULL) == 0 && epoch_us + DAY_US < e.epoch_us;
-
-    esdb_cursor_close(cursor);
-    return is_before && !es_has_removed_until(db, epoch_us + DAY_US);
-}
-
-/* Returns whether it gave the hint. Events whose time was not raised have only .epoch_us. */
-static bool hint_at_raised_times(esdb *db, const struct esdb_query *q, uint64_t count) {
-    const bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since"));
-    const bool may_mislead = cmd_has("log-time") ? count == 0 : has_date || q->until_us < UINT64_MAX;
-
-    for (const struct cmd_given *g = cmd_first("log-time"); g; g = cmd_next(g))
-        if (strstr(g->value, "original_epoch_us"))
-            return false;
-    if (!may_mislead || q->limit == 0 || !cmd_has_raised_times(db, q))
-        return false;
-    es_hint("--raise-times has changed the time of some events; for their own time, use --since and --until with "
-            "--log-time .metadata.original_epoch_us --log-time .epoch_us");
-    return true;
-}
-
-static void hint_at_log_time(esdb *db, const struct esdb_query *q) {
-    bool has_until = cmd_has("until");
-    bool has_date = cmd_has("since") && fmt_is_digit(*cmd_text("since")); /* -7d is no slip in a young store */
-    bool checks_time = (has_until || has_date) && !cmd_has("log-time") && !cmd_has("with-archive");
-
-    if (checks_time && is_before_first_event(db, has_until ? q->until_us : q->since_us))
-        es_hint("%s is before the first event was appended; for the time in the log itself, add "
-                "--log-time .data, or a path such as .data.time",
-                has_until ? "--until" : "--since");
-}
-
-static void hint_at_time_of_append(esdb *db, const struct esdb_query *q) {
-    const bool has_time = cmd_has("to") && q->until_us < UINT64_MAX && !cmd_has("since") && !cmd_has("until");
-
-    if (has_time && !cmd_has("with-archive") && is_before_first_event(db, q->until_us))
-        es_hint(
-            "--to is before the first event was appended; for the time in the log itself, use --since and --until with "
-            "--log-time .data, or a path such as .data.time");
-}
-
 /* The numbers could be versions of the only stream, and its versions differ from its positions. pos:N says what it means. */
 static void hint_at_versions(esdb *db, const struct esdb_query *q) {
     const char *from = is_number(cmd_text("from")) ? cmd_text("from") : "0";
@@ -198,22 +142,20 @@ static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t coun
         es_hint_at_archives(db, q);
 }
 
+bool cmd_wants_only_hints(const struct esdb_query *q) {
+    return q->limit == 0 && cmd_client_variable("ROUTE") && cmd_client_variable("WATCHED");
+}
+
 void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_archive *archive) {
     struct esdb_query whole = *q;
 
     whole.limit = UINT64_MAX;
-    if (q->limit == 0 && cmd_client_variable("ROUTE") && cmd_client_variable("WATCHED"))
+    if (cmd_wants_only_hints(q))
         es_warn_of_missing_events(db, &whole, (struct es_read_purpose){.archive = archive});
 }
 
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
-    if (!es_is_watched())
-        return;
-    if (!hint_at_raised_times(db, q, count)) {
-        hint_at_log_time(db, q);
-        hint_at_time_of_append(db, q);
-    }
-    if (q->limit == 0) /* no result was wanted */
+    if (!es_is_watched() || q->limit == 0) /* no result was wanted */
         return;
     hint_at_distinct();
     hint_at_versions(db, q);

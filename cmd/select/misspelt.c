@@ -217,32 +217,40 @@ static bool has_member(struct esdb_text json, struct esdb_text key) {
     return json.len > 0 && *json.at == '{' && fmt_json_member(json, key, &value);
 }
 
-enum key_place { NOWHERE, ONLY_IN_DATA, IN_METADATA };
-
-/* Returns where the newest events of the query's streams have this key. */
-static enum key_place find_key(esdb *db, const struct esdb_query *q, struct esdb_text key) {
+static esdb_cursor *open_newest_of_streams(esdb *db, const struct esdb_query *q) {
     struct esdb_query sample = query_of_all();
-    bool is_in_data = false, is_in_metadata = false;
-    struct esdb_event e;
 
     sample.flags = q->flags & (ESDB_ALL | ESDB_LITERAL | ESDB_REGEX);
     sample.streams = q->streams;
     sample.stream_count = q->stream_count;
+    return open_newest(db, &sample);
+}
 
-    esdb_cursor *cursor = open_newest(db, &sample);
+/* Returns whether the newest events of the query's streams have this key in their data, and none in its metadata. */
+static bool is_only_in_data(esdb *db, const struct esdb_query *q, struct esdb_text key) {
+    esdb_cursor *cursor = open_newest_of_streams(db, q);
+    bool is_in_data = false, is_in_metadata = false;
+    struct esdb_event e;
 
     for (int n = 0; cursor && !is_in_metadata && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++) {
         is_in_data |= !e.binary && has_member(e.data, key);
         is_in_metadata = has_member(e.metadata, key);
     }
     esdb_cursor_close(cursor);
-    if (is_in_metadata)
-        return IN_METADATA;
-    return is_in_data ? ONLY_IN_DATA : NOWHERE;
+    return is_in_data && !is_in_metadata;
 }
 
-bool cmd_has_raised_times(esdb *db, const struct esdb_query *q) {
-    return find_key(db, q, FMT_TEXT("original_epoch_us")) == IN_METADATA;
+bool cmd_has_raised_times(esdb *db, const struct esdb_query *q, uint64_t least_us) {
+    esdb_cursor *cursor = open_newest_of_streams(db, q);
+    bool is_raised = false;
+    struct esdb_event e;
+    uint64_t original_us;
+
+    for (int n = 0; cursor && !is_raised && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++)
+        is_raised = fmt_text_begins(e.metadata, "{") && es_json_number(e.metadata, "original_epoch_us", &original_us) &&
+                    original_us <= e.epoch_us && e.epoch_us - original_us >= least_us;
+    esdb_cursor_close(cursor);
+    return is_raised;
 }
 
 static bool prints_states(void) {
@@ -287,7 +295,7 @@ void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
         hint_at_list("type");
     hint_at_list("tag");
     for (size_t i = 0; i < q->where_count; i++)
-        if (find_key(db, q, q->where[i].key) == ONLY_IN_DATA)
+        if (is_only_in_data(db, q, q->where[i].key))
             hint_at_data(q->where[i]);
     if (!may_read_all())
         return;

@@ -19,7 +19,7 @@ void cmd_suggest_types(esdb *db, const struct esdb_query *q);
 /* Warns everybody of --type A,B if the store has events of each of these types, and none of the type "A,B". */
 void cmd_warn_of_joined_types(esdb *db);
 
-/* Returns whether --raise-times has changed the time of any of the newest events of the query's streams. */
-bool cmd_has_raised_times(esdb *db, const struct esdb_query *q);
+/* Returns whether --raise-times has raised any of the newest events of the query's streams by at least so much. */
+bool cmd_has_raised_times(esdb *db, const struct esdb_query *q, uint64_t least_us);
 
 #endif

@@ -134,6 +134,10 @@ void cmd_select_counts_by_period(void) {
     counts_by_period = true;
 }
 
+bool cmd_counts_by_period(void) {
+    return counts_by_period;
+}
+
 /* Returns the first of these options that has a value which names the field, or NULL. A tool need not have all of them. */
 static const char *option_naming(const char *field, const char *const *options) {
     for (; *options; options++)

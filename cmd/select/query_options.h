@@ -25,6 +25,7 @@ bool cmd_as_of_time(uint64_t *epoch_us);
 
 /* Call before cmd_select() if events are counted by a period, which gives --log-time a use without --since and --until. */
 void cmd_select_counts_by_period(void);
+bool cmd_counts_by_period(void);
 
 /* Returns what cmd_select() has made of --log-time, or NULL. It is never closed. */
 struct es_log_time *cmd_log_time(void);

@@ -7,6 +7,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
 #include "cmd/select/file_names.h"
+#include "cmd/select/time_hints.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -45,6 +46,7 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
     if (rc == 0) {
         es_warn_of_absent_link_stream(db, &r->query);
         cmd_warn_of_file_names(db, &r->query);
+        cmd_hint_at_start_time(db, &r->query, r->from.epoch_us);
         say(r, name, "create", "checkpoint", start);
     }
     return cmd_report(rc, &err);
@@ -146,6 +148,17 @@ static int preview_seek(esdb_subscription *s, const struct sub_request *r, const
     return 0;
 }
 
+static void hint_at_times(esdb *db, esdb_subscription *s, uint64_t start_us) {
+    struct esdb_subscription_info info;
+    esdb_selector *selector;
+
+    if (!es_is_watched() || esdb_subscription_info(s, &info, NULL) != 0 ||
+        esdb_selector_read(info.selector, &selector, NULL) != 0)
+        return;
+    cmd_hint_at_start_time(db, esdb_selector_query(selector), start_us);
+    esdb_selector_close(selector);
+}
+
 int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *name = operands[0];
     const struct es_from from = parse_seek(operands[count - 1]);
@@ -160,6 +173,8 @@ int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int cou
         rc = preview_seek(s, r, name, &seek, &err);
     else if (rc == 0 && (rc = es_seek_carry_out(s, &seek, &err)) == 0)
         say(r, name, "seek", "checkpoint", seek.position);
+    if (rc == 0)
+        hint_at_times(db, s, from.epoch_us);
     esdb_subscription_close(s);
     return cmd_report(rc, &err);
 }

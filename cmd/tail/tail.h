@@ -19,10 +19,11 @@ struct tail {
     uint64_t heartbeat_ms;
     const char *cursor_file; /* NULL: none */
     bool has_cursor;
-    struct esdb_bookmark saved; /* what the file has, if has_cursor */
-    bool is_stuck;              /* the file does not pass damage, a doubt, or an event that cannot be upcast, */
-    struct esdb_bookmark stuck; /* and stays here */
-    bool has_used_limit;        /* an event has counted towards --limit, so another run cannot take this one's place */
+    struct esdb_bookmark saved;  /* what the file has, if has_cursor */
+    bool is_stuck;               /* the file does not pass damage, a doubt, or an event that cannot be upcast, */
+    struct esdb_bookmark stuck;  /* and stays here */
+    bool has_used_limit;         /* an event has counted towards --limit, so another run cannot take this one's place */
+    uint64_t unchecked_start_us; /* the time at which it began, until a person has got any hint about that */
     bool has_failed_select;
     int status;
 

@@ -7,6 +7,7 @@
 #include "cmd/select/as_of.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
+#include "cmd/select/time_hints.h"
 #include "cmd/tail/tail.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/query/hidden.h"
@@ -198,6 +199,16 @@ static int print_next(struct tail *t, esdb_cursor *cursor, struct esdb_event *e,
     return ESDB_EINCOMPLETE;
 }
 
+/* Call when the past events are printed, which would push an earlier hint off the screen. */
+static void hint_at_start(struct tail *t, esdb *db) {
+    if (t->unchecked_start_us == 0)
+        return;
+    cmd_print_flush(cmd_stdout());
+    cmd_out_flush(cmd_stdout());
+    cmd_hint_at_start_time(db, &t->q, t->unchecked_start_us);
+    t->unchecked_start_us = 0;
+}
+
 static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct cmd_out *out = cmd_stdout();
     uint64_t printed = 0, bytes = 0;
@@ -233,6 +244,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
         }
         if (!keep_cursor(t, db, cursor))
             return;
+        hint_at_start(t, db);
         if (t->until_end) {
             if (t->heartbeat)
                 print_heartbeat(cursor);
@@ -244,6 +256,7 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     if (is_in_doubt())
         t->status = cmd_tail_check_doubts();
     keep_cursor(t, db, cursor);
+    hint_at_start(t, db);
 }
 
 static void watch(void *context, int *timeout_ms) {
@@ -256,6 +269,7 @@ static void watch(void *context, int *timeout_ms) {
 
 /* Passes the events to the command. Progress is not saved, and failures are reported. Returns an exit status. */
 static int execute(struct tail *t, esdb *db, esdb_cursor *cursor) {
+    hint_at_start(t, db);
     t->o.cursor = cursor;
     t->o.consume.once = t->until_end;
     t->o.consume.save_events = UINT64_MAX;
@@ -332,6 +346,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         (void)es_warn_if_overtaken(db, &t->q, NULL); /* the read reports errors */
     if (!t->has_cursor)
         es_caution_follower(db, &asked, t->from.position, t->from.epoch_us, t->from_last ? t->last : UINT64_MAX);
+    if (!t->has_cursor && es_is_watched())
+        t->unchecked_start_us = t->has_from ? t->from.epoch_us : asked.since_us;
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
     if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)

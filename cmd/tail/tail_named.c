@@ -12,6 +12,7 @@
 #include "cmd/select/file_names.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
+#include "cmd/select/time_hints.h"
 #include "cmd/tail/tail.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/own_node.h"
@@ -284,6 +285,8 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
 
     int rc = t->o.consume.change ? ESDB_ENOTFOUND : esdb_subscription_open(db, fmt_text(t->name), 0, &s, NULL);
 
+    if (rc == ESDB_ENOTFOUND && t->o.consume.query)
+        cmd_hint_at_start_time(db, &t->q, t->from.epoch_us);
     if (rc == ESDB_ENOTFOUND)
         cmd_warn_of_file_names(db, &t->q);
     else if (rc == 0 && t->has_from)

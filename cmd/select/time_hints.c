@@ -1,0 +1,213 @@
+/* time_hints.c: see time_hints.h. */
+#include "cmd/select/time_hints.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "cmd/options/parser.h"
+#include "cmd/process/served.h"
+#include "cmd/select/misspelt.h"
+#include "cmd/select/own_time.h"
+#include "cmd/select/query_options.h"
+#include "libcore/base/advice.h"
+#include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
+#include "libcore/filter/native/path.h"
+#include "libcore/filter/syntax/named_field.h"
+#include "libcore/ops/reader_checks.h"
+
+#define EVENTS_MAX 20000 /* that the search for the first event looks at */
+
+/* How a command uses time. */
+struct use {
+    const char *bound; /* an option that names a time which may lie before the store began; NULL: there is none */
+    uint64_t bound_us;
+    uint64_t end_us;    /* of the selected appends; UINT64_MAX: they have no end */
+    const char *remedy; /* what the advised option follows; NULL: the command does not use time */
+    bool is_empty;
+};
+
+static struct cmd_own_time first;
+static bool has_first, is_done;
+
+/* ---- the command ---- */
+
+/* -7d is no slip in a young store. */
+static bool since_names_date(void) {
+    return cmd_was_given("since") && fmt_is_digit(*cmd_text("since"));
+}
+
+static struct use use_of_reader(const struct esdb_query *q, bool is_empty) {
+    struct use u = {.end_us = q->until_us, .is_empty = is_empty};
+    const bool has_range = cmd_has("since") || cmd_has("until");
+    uint64_t as_of_us;
+
+    if (cmd_has("until") || (!has_range && q->until_us < UINT64_MAX)) {
+        u.bound = has_range ? "--until" : "--to";
+        u.bound_us = q->until_us;
+    } else if (since_names_date()) {
+        u.bound = "--since";
+        u.bound_us = q->since_us;
+    }
+    if (cmd_as_of_time(&as_of_us))
+        u.end_us = MIN(u.end_us, as_of_us);
+    if (has_range)
+        u.remedy = "add";
+    else if (q->since_us > 0 || u.end_us < UINT64_MAX)
+        u.remedy = "use --since and --until with";
+    else if (cmd_counts_by_period())
+        u.remedy = "add";
+    return u;
+}
+
+static bool has_log_time(const struct esdb_query *q) {
+    return cmd_was_given("log-time") || es_names_field(q->match, "log_time");
+}
+
+static bool reads_archives(void) {
+    return cmd_was_given("with-archive") || strcmp(cmd_tool_name(), "esdb-archive") == 0;
+}
+
+/* ---- the events ---- */
+
+void cmd_note_first_event(const struct esdb_event *e) {
+    if (!es_is_watched())
+        return;
+    first = cmd_find_own_time(e);
+    has_first = true;
+}
+
+/* Examines the oldest event of the query, and gives no warnings. Returns ESDB_END if there is none. */
+static int sample(esdb *db, struct esdb_query q, struct cmd_own_time *out) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+
+    q.flags &= ~(unsigned)ESDB_REVERSE;
+    q.limit = 1;
+    q.step_max = EVENTS_MAX;
+
+    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
+
+    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0)
+        *out = cmd_find_own_time(&e);
+    esdb_cursor_close(cursor);
+    es_audience_swap(user);
+    return rc;
+}
+
+/* In an empty result, the first event is the one that the range has missed, if it was logged before the end of that range. */
+static struct cmd_own_time own_time_of_first(esdb *db, const struct esdb_query *q, const struct use *u) {
+    struct cmd_own_time own = first;
+    struct esdb_query later = *q;
+
+    if (has_first || (!u->is_empty && sample(db, *q, &own) != ESDB_END) || u->end_us == UINT64_MAX)
+        return own;
+    later.since_us = u->end_us;
+    later.until_us = later.as_of = UINT64_MAX;
+    if (sample(db, later, &own) == 0 && (own.kind != CMD_OWN_TIME_IS_OLD || own.logged_us > u->end_us))
+        own.kind = CMD_NO_OWN_TIME;
+    return own;
+}
+
+/* The day of the first event does not count, because a date alone means its midnight. */
+static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
+    struct cmd_own_time oldest;
+    struct esdb_query all;
+
+    esdb_query_init(&all);
+    all.flags |= ESDB_ALL;
+    return sample(db, all, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
+           !es_has_removed_until(db, epoch_us + CMD_DAY_US);
+}
+
+/* ---- the hints ---- */
+
+/* Adds the option as it is typed into a shell, or as a parameter of a URL. */
+static void add_option(struct es_buffer *b, const char *path) {
+    if (!cmd_client_variable("ROUTE")) {
+        es_buffer_printf(b, "%s--log-time %s", b->len > 0 ? " " : "", ES_SHELL_WORD(path));
+        return;
+    }
+    es_buffer_printf(b, "%slog-time=", b->len > 0 ? "&" : "");
+    for (const char *at = path; *at; at++)
+        es_buffer_printf(b, es_is_name(*at) || *at == '.' ? "%c" : "%%%02X", (unsigned char)*at);
+}
+
+/* A log that is imported as it is written may be raised by moments, which matters only to a range with a fixed bound. */
+static bool has_misleading_raise(esdb *db, const struct esdb_query *q, const struct use *u) {
+    for (const struct cmd_given *g = cmd_was_given("log-time") ? cmd_first("log-time") : NULL; g; g = cmd_next(g))
+        if (strstr(g->value, "original_epoch_us"))
+            return false;
+    if (has_log_time(q))
+        return u->is_empty && cmd_has_raised_times(db, q, 0);
+    return cmd_has_raised_times(db, q, u->bound ? 0 : CMD_DAY_US);
+}
+
+/* Events whose time was not raised have only .epoch_us. */
+static void hint_at_raised_times(const struct use *u) {
+    struct es_buffer options = {0};
+
+    add_option(&options, ".metadata.original_epoch_us");
+    add_option(&options, ".epoch_us");
+    es_hint("--raise-times has changed the time of some events; for their own time, %s %.*s",
+            ES_ADVICE(cmd_was_given("log-time") ? "use" : u->remedy), (int)options.len, cmd_buffer_text(&options).at);
+    es_buffer_release(&options);
+}
+
+static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct use *u) {
+    const struct cmd_own_time own = own_time_of_first(db, q, u);
+    const bool is_old = own.kind == CMD_OWN_TIME_IS_OLD;
+    struct es_buffer option = {0};
+    char reason[120];
+
+    if (own.kind != CMD_OWN_TIME_IS_NEAR && u->bound && !reads_archives() && is_before_first_event(db, u->bound_us)) {
+        snprintf(reason, sizeof reason, "%s is before the first event was appended", ES_ADVICE(u->bound));
+    } else if (is_old) {
+        const uint64_t days = (own.appended_us - own.logged_us) / CMD_DAY_US;
+
+        snprintf(reason, sizeof reason,
+                 "times are those of the append, but the first event holds a time %" PRIu64 " day%s earlier", days,
+                 days == 1 ? "" : "s");
+    } else {
+        return;
+    }
+    add_option(&option, is_old ? own.path : ".data");
+    es_hint("%s; for the time in the log itself, %s %.*s%s", reason, ES_ADVICE(u->remedy), (int)option.len,
+            cmd_buffer_text(&option).at, is_old ? "" : ", or a path such as .data.time");
+    es_buffer_release(&option);
+}
+
+static void hint_once(esdb *db, const struct esdb_query *q, const struct use *u) {
+    if (is_done || !u->remedy)
+        return;
+    is_done = true;
+    if (has_misleading_raise(db, q, u))
+        hint_at_raised_times(u);
+    else if (!has_log_time(q))
+        hint_at_log_time(db, q, u);
+}
+
+void cmd_hint_at_times(esdb *db, const struct esdb_query *q, bool is_empty) {
+    if (!es_is_watched())
+        return;
+
+    const struct use u = use_of_reader(q, is_empty);
+
+    hint_once(db, q, &u);
+}
+
+void cmd_hint_at_start_time(esdb *db, const struct esdb_query *q, uint64_t start_us) {
+    if (!es_is_watched() || start_us == 0)
+        return;
+
+    const struct use u = {.bound = since_names_date() ? "--since" : NULL,
+                          .bound_us = start_us,
+                          .end_us = UINT64_MAX,
+                          .remedy = "use esdb-read with --since and"};
+    struct esdb_query from_start = *q;
+
+    from_start.since_us = start_us;
+    hint_once(db, &from_start, &u);
+}
