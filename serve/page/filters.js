@@ -7,7 +7,7 @@ import {TIME_EXAMPLE, isRelative, parseTime, shortText, utcText} from './times.j
 const FILTERS = {
   search: ['Search in the data', 'text, or .data.total > 100'], stream: ['Stream', 'order-*'], category: ['Category'],
   type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', '-7d, or a time'], before: ['Before', TIME_EXAMPLE],
-  value: ['Value'],
+  'log-time': ['Log time', '.data, or .data.time'], value: ['Value'],
 };
 const SEARCH_MAX = 500; // characters; the request contains them up to three times
 
@@ -49,7 +49,7 @@ export function filterForm(view, filters) {
 // The filters that are set; a click removes one.
 export function activeFilters(view, filters) {
   const chips = Object.keys(FILTERS).filter(name => filters[name]).map(name => {
-    const text = `${FILTERS[name][0].split(' ')[0]}: ${shownValue(name, filters[name])}`;
+    const text = `${name === 'search' ? 'Search' : FILTERS[name][0]}: ${shownValue(name, filters[name])}`;
     return el('a.chip', {href: address(view, {...filters, [name]: ''}), title: `Remove ${visible(text)}`}, el('span', text), el('b', '×'));
   });
   const {name, archives, columns, by} = filters;

@@ -4,7 +4,7 @@ import {chart} from './chart.js';
 import {address, count, el, fill, number, time, updateRows, visible} from './elements.js';
 import {ValueCounts, namesIn, valueText} from './members.js';
 import {escapePattern, token} from './requests.js';
-import {locate} from './selection.js';
+import {locate, withLoggedTimes} from './selection.js';
 import {Tally} from './tally.js';
 import {task} from './task.js';
 import {utcText} from './times.js';
@@ -72,7 +72,8 @@ export function overview(view, filters, selection, lifetime) {
     const update = updates;
     if (tally) age.hidden = Date.now() - tally.beganMs < FRESH_MS;
     if (counted === update) return;
-    const extent = known?.length === 0 ? undefined : await locate(selection, signal);
+    let extent = known?.length === 0 ? undefined : await locate(selection, signal);
+    if (extent?.query['log-time']) extent = await withLoggedTimes(extent, signal);
     if (extent) {
       if (mustRestart || !tally?.canExtend(extent)) {
         mustRestart = false;

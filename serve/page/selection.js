@@ -5,7 +5,7 @@ import {faultOfNames, valueTest} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'value', 'archives', 'columns', 'by'];
+const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'archives', 'columns', 'by'];
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
 // Returns the parameters that select events and members of their data, without those that say which page of them is shown.
@@ -27,12 +27,17 @@ export function timeOf(text) {
   return ms;
 }
 
+// A comma between quotes is a part of a name.
+const pathsIn = list => (list.match(/(?:"[^"]*"|[^,])+/g) ?? []).map(path => path.trim()).filter(Boolean);
+
 // Returns the parameters of the server in two parts: the scope, whose ends it finds at once, and the tests, which may take
 // a scan. A stream is named in a parameter: browsers would resolve the names "." and ".." in a path.
 //
+// Logged times are in no order, so their range is a test. It always has a beginning, because the server refuses an unused log-time.
+//
 // The tests skip events on which the user's condition fails, and the scope accepts that events were removed. warnings.js asks about
 // both, once for the whole selection; `unguardedSelect` is for that.
-export function selectionOf({name, search, stream, category, type, where, since, before, value, archives, columns, by}) {
+export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, archives, columns, by}) {
   const fault = faultOfNames(columns) || faultOfNames(by, 1);
   if (fault) throw new Error(fault);
   const [begin, end] = [since, before].map(text => text ? timeOf(text) : undefined);
@@ -42,10 +47,11 @@ export function selectionOf({name, search, stream, category, type, where, since,
   const ending = condition?.match(/# may round(?=\s*$)/)?.[0] ?? ''; // which counts only at the end of the program
   const selectWith = last => [category && categoryCondition(category), select, last].filter(Boolean)
     .map(part => `(${part})`).join(' and ') + ending;
+  const paths = pathsIn(logTime), logged = paths.length > 0 && {'log-time': paths, ...timeRange(begin ?? 0, end)};
   return {
-    scope: {stream: name || stream || readableStreams(), literal: name && true, ...timeRange(begin, end),
+    scope: {stream: name || stream || readableStreams(), literal: name && true, ...!logged && timeRange(begin, end),
       'with-archive': archives && true, 'no-warn': 'removed-events'},
-    tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search)},
+    tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search), ...logged},
     unguardedSelect: condition && selectWith(condition),
   };
 }
@@ -72,10 +78,26 @@ export async function locate({scope, tests}, signal) {
   return first && last ? {first, last, scope, query: {...scope, ...tests}} : undefined;
 }
 
+// Gives the ends of what locate() has found the earliest and latest logged time, which takes a scan. Returns nothing if there is none.
+export async function withLoggedTimes(extent, signal) {
+  const {query, first, last} = extent;
+  const [line] = await getLines('events', {...query, to: last.position, min: 'time', max: 'time'}, signal), {min, max} = JSON.parse(line);
+  return min ? {...extent, first: {...first, ms: Date.parse(min)}, last: {...last, ms: Date.parse(max)}} : undefined;
+}
+
+function firstAppendedSince({first, last, scope}, ms, signal) {
+  return ms <= first.ms ? first : ms <= last.ms && firstOf({...scope, since: utcText(ms)}, signal);
+}
+
+function firstLoggedSince({query}, ms, signal) {
+  const isAfterRange = query.until && ms > Date.parse(query.until);
+  return !isAfterRange && firstOf({...query, since: utcText(Math.max(ms, Date.parse(query.since)))}, signal);
+}
+
 // Returns the position at which a time begins in what locate() has found.
-export async function positionAt({first, last, scope}, ms, signal) {
-  const found = ms <= first.ms ? first : ms <= last.ms && await firstOf({...scope, since: utcText(ms)}, signal);
-  return found ? found.position : last.position + 1;
+export async function positionAt(extent, ms, signal) {
+  const found = await (extent.query['log-time'] ? firstLoggedSince : firstAppendedSince)(extent, ms, signal);
+  return found ? found.position : extent.last.position + 1;
 }
 
 // Reads up to `limit` events between two positions, from one end. A search goes window by window, since the server would hold
@@ -91,7 +113,7 @@ export class Scan {
   get isAtEnd() { return this.low > this.high; }
 
   async read(signal, progress) {
-    const maySearchLong = ['select', 'grep', 'match', 'with-archive'].some(name => this.query[name]);
+    const maySearchLong = ['select', 'grep', 'match', 'log-time', 'with-archive'].some(name => this.query[name]);
     while (!this.isAtEnd && this.lines.length < this.limit) {
       const width = maySearchLong ? this.#window : Infinity, limit = this.limit - this.lines.length;
       const from = this.reverse ? Math.max(this.low, this.high - width + 1) : this.low;

@@ -12,6 +12,7 @@ export const isRelative = text => AGO.test(text.trim());
 const offsetAt = ms => -new Date(ms).getTimezoneOffset() * MINUTE;
 
 export const msOf = epochUs => Number(BigInt(epochUs) / 1000n);
+export const epochUsOf = text => BigInt(Date.parse(text.replace(/\.\d+/, ''))) * 1000n + BigInt(text.match(/\.(\d{6})/)[1]); // of the field time
 export const localText = ms => new Date(ms + offsetAt(ms)).toISOString().replace('T', ' ').slice(0, -1);
 export const shortText = ms => localText(ms).replace(/(( 00:00)?:00)?\.000$/, '');
 export const utcText = ms => new Date(Math.max(ms, 0)).toISOString(); // no event is older

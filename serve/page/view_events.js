@@ -9,7 +9,7 @@ import {overview} from './overview.js';
 import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
 import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
-import {shortText} from './times.js';
+import {epochUsOf, shortText} from './times.js';
 import {checkSelection, explainEmptySelection, showMessage} from './warnings.js';
 
 const ROWS = 100;
@@ -17,6 +17,7 @@ const ROWS_AFTER = 10; // of those, from the target of a jump on
 const DATA_MAX = 200;  // characters in a row
 const DRAW_MS = 200;   // between updates of the table, however fast events come
 const HEARTBEAT_S = 10;
+const LOGGED_FIELDS = 'position,stream_id,version,event_type,time,data'; // of a row that shows the logged time
 
 const positionOf = line => Number(parseEvent(line).position);
 
@@ -47,7 +48,8 @@ function hintAtQuotes(data, {columns, by}) {
 function eventRow(line, filters) {
   const e = parseEvent(line), cells = namesIn(filters.columns).map(name => memberCell(line, e.data, name));
   hintAtQuotes(e.data, filters);
-  return el('tr', el('td.number', el('a', {href: eventAddress(e, filters)}, e.position)), el('td.quiet', time(e.epoch_us)),
+  return el('tr', el('td.number', el('a', {href: eventAddress(e, filters)}, e.position)),
+    el('td.quiet', time(e.epoch_us ?? epochUsOf(JSON.parse(e.time)))),
     filters.name ? el('td.quiet', e.version) : el('td', streamLink(e.stream_id)), el('td', typeBadge(e.event_type)),
     cells.length > 0 ? cells : el('td.code', excerpt(e, filters.search)));
 }
@@ -138,7 +140,8 @@ async function divide({at, from, to}, extent, signal) {
 }
 
 async function scansFor(parameters, extent, signal) {
-  const [position, limit] = await divide(parameters, extent, signal), {query, first, last} = extent;
+  const [position, limit] = await divide(parameters, extent, signal), {first, last} = extent;
+  const query = {...extent.query, fields: extent.query['log-time'] && LOGGED_FIELDS};
   const middle = Math.max(first.position, Math.min(position, last.position + 1));
   return {newer: new Scan(query, middle, last.position, {limit}),
     older: new Scan(query, first.position, middle - 1, {limit: ROWS - limit, reverse: true})};
@@ -188,7 +191,8 @@ function whenEmpty(parameters) {
 function eventTable(parameters, filters, summary, changed) {
   let isFresh = false;
   const columns = namesIn(filters.columns), titles = columns.length > 0 ? columns.map(name => [name, 'member']) : ['Data'];
-  const rows = table(['Position.number', 'Time', filters.name ? 'Version' : 'Stream', 'Type', ...titles], line => {
+  const timeTitle = filters['log-time'] ? 'Log time' : 'Time';
+  const rows = table(['Position.number', timeTitle, filters.name ? 'Version' : 'Stream', 'Type', ...titles], line => {
     const row = eventRow(line, filters);
     row.classList.toggle('fresh', isFresh);
     return row;
@@ -226,7 +230,7 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
     changed();
   });
   const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
-  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'archives'].some(name => parameters[name]);
+  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'log-time', 'archives'].some(name => parameters[name]);
   const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
 
   // `from` and `to` are where the next newer and older pages begin, or false.
@@ -239,7 +243,7 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   top.append(...(isLive ? showNewest : showPage)({parameters, selection, rows, summary, showLinks}, lifetime));
   const toolbar = el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, membersForm(view, parameters),
     downloadButtons(selection, namesIn(filters.columns)));
-  const checking = checkSelection(selection, !filters.archives && address(view, {...parameters, archives: true}), lifetime);
+  const checking = checkSelection(selection, more => address(view, {...parameters, ...more}), lifetime);
   if (checking) top.append(checking);
   return [...forms, summary, toolbar, rows, links];
 }

@@ -6,29 +6,41 @@ import {task} from './task.js';
 // The labels of hints and warnings; see libcore/base/warning.h.
 const LABEL = /^(hint|warning): /;
 const REMOVED = /( \([^()]*\))? \[removed-events\]$/; // with its advice, which names options
+const LOG_TIME_ADVICE = /(?<=; for [\w ]+, )[\w ]+ (log-time=[^\s,]+)/; // see cmd/select/time_hints.c
 const INVALID_INPUT = 8; // an exit status
 
-let list, rows, archivesAddress;
+let list, rows, addressWith, hasArchives;
 
 // Returns an empty list, which replaces that of the previous view.
 export function newWarningList() {
-  [list, rows, archivesAddress] = [el('div.warnings', {ariaLive: 'polite'}), new Map(), undefined];
+  [list, rows, addressWith] = [el('div.warnings', {ariaLive: 'polite'}), new Map(), undefined];
   return list;
+}
+
+// The page has a field in place of the server's parameter. Other options for logged times exist only in the tools.
+function inWordsOfPage(text) {
+  const advice = text.match(LOG_TIME_ADVICE);
+  if (!advice) return [text.replace(/^--log-time: /, 'Log time: '), /--log-time-/.test(text) && ' These are options of esdb-read.'];
+  const paths = new URLSearchParams(advice[1]).getAll('log-time').join(', ');
+  return [text.slice(0, advice.index).replace(/^until /, 'the end of the range '), 'set Log time to ',
+    addressWith ? el('a', {href: addressWith({'log-time': paths})}, paths) : paths, text.slice(advice.index + advice[0].length)];
 }
 
 // A selection is read in parts, which repeat a message with other numbers and examples. The first one stays, until one is
 // about the whole.
 export function showMessage(line, {isOfWhole = false} = {}) {
   const label = line.match(LABEL)?.[1], isRemoval = REMOVED.test(line);
-  const key = isRemoval ? REMOVED : line.replace(/\b\d+( events?)?|"[^"]*"/g, '');
+  const key = [REMOVED, LOG_TIME_ADVICE].find(kind => kind.test(line)) ?? line.replace(/\b\d+( events?)?|"[^"]*"/g, '');
   if (!label || rows.has(key) && !isOfWhole) return;
   if (!rows.has(key)) rows.set(key, list.appendChild(el('p.card')));
-  fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '), line.replace(LABEL, '').replace(REMOVED, '. '),
-    isRemoval && /with-archive(?!=WHERE)/.test(line) && archivesAddress && el('a', {href: archivesAddress}, 'Include archives'));
+  fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '),
+    inWordsOfPage(line.replace(LABEL, '').replace(REMOVED, '. ')),
+    isRemoval && /with-archive(?!=WHERE)/.test(line) && addressWith && !hasArchives &&
+      el('a', {href: addressWith({archives: true})}, 'Include archives'));
 }
 
 reports.addEventListener('messages', ({detail: {text, parameters}}) => {
-  for (const line of text.split('\n')) showMessage(line, {isOfWhole: parameters.count});
+  for (const line of text.split('\n')) showMessage(line, {isOfWhole: parameters.count || parameters.min});
 });
 
 // Makes a request only for its messages. A refusal is returned and not thrown, because the list of events reports its own.
@@ -43,16 +55,17 @@ async function ask(query, signal) {
 }
 
 // The time is given as `from`, since the server takes an early `since` for a slip, and cannot know that the user wrote -7d.
-const askingForHints = ({since, ...query}) => ({...query, from: since, hints: true});
+const askingForHints = ({since, ...query}) => ({...query, [query['log-time'] ? 'since' : 'from']: since, hints: true});
 
-// Asks what is doubtful about a selection. `withArchives` is the address of the view that includes archives, unless this one does.
+// Asks what is doubtful about a selection, and about counting it by time, as the chart does. addressOf() returns the address of
+// the view with further filters.
 //
 // A condition is also counted over all events, because only a short answer carries the warnings that arise at its end.
 // Returns the control of that task, if there is one.
-export function checkSelection({scope, tests, unguardedSelect}, withArchives, lifetime) {
+export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifetime) {
   const query = {...scope, ...tests, select: unguardedSelect || tests.select};
-  archivesAddress = withArchives;
-  run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'no-warn': null}, signal));
+  [addressWith, hasArchives] = [addressOf, Boolean(scope['with-archive'])];
+  run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'day', 'no-warn': null}, signal));
   return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
     const problem = await ask({...query, count: true}, signal);
     if (problem?.exit_status !== INVALID_INPUT || !problem.output) return; // without a count, the condition has not run at all

@@ -508,6 +508,40 @@ test('the messages for everybody, for strict jobs and for people all reach the p
   }
 });
 
+test('the hint about an imported log sets Log time, which the list, the chart, ranges, jumps and the download follow', async t => {
+  // The clocks go back on April 7. The last line is out of order, and a line of a trace inherits its time.
+  const days = ['03-30', '04-07', '04-07', '04-08', '04-20', '04-01'], times = days.map(day => `2024-${day}T13:15:00Z`);
+  const store = newStore('imported'), key = '<img src=x onerror=alert(1)>, &';
+  append(store, times.map(time => `${time} started`).toSpliced(2, 0, '\tat main'), '--lines', '-t', 'Line', 'text');
+  append(store, times.map(time => ({[key]: time})), '--json', '-t', 'Line', 'json');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, eventsAt(url, {stream: 'text'}));
+  const fullBars = async () => (await readChart(page)).filter(text => !text.endsWith(' 0 events'));
+  await page.shows(WARNINGS, /^Hint: times are those of the append.*; for the time in the log itself, set Log time to \.data$/);
+  await page.activate('.warnings a');
+  await page.shows('.active .chip span, .total', ['Stream: text', 'Log time: .data', '7 events']);
+  await eventually(fullBars, ['2024-03-30: 1 event', '2024-04-01: 1 event', '2024-04-07: 3 events', '2024-04-08: 1 event', '2024-04-20: 1 event']);
+  await page.shows(WARNINGS, []);
+  await page.shoot('log-time');
+
+  await page.enter('[name=since]', '2024-04-02');
+  await page.shows(POSITIONS, ['5', '4', '3', '2', '1']);
+  await page.enter('[name=before]', '2024-04-08');
+  await page.shows(`${column(2)}, .total`, ['3 events', ...Array(3).fill('2024-04-07 22:45:00.000')]);
+  assert.match(await page.download('.download button', 0), /^.*\n(\d,2024-04-0[78]T.*\n){3}$/);
+  for (const [at, position] of [['2024-04-08', '4'], ['2020-01-01', '1'], ['2025-01-01', '4']]) {
+    await page.goto(eventsAt(url, {stream: 'text', 'log-time': '.data', since: '2024-04-02', before: '2024-04-09', at}));
+    await page.shows(`.place, [aria-current=true] td:first-child`, [`around ${at}`, position]);
+  }
+
+  await page.goto(eventsAt(url, {stream: 'json', since: '2024-04-02', before: '2024-04-08'}));
+  await page.shows(WARNINGS, [`Hint: the end of the range is before the first event was appended; for the time in the log itself, set Log time to .data."${key}"`]);
+  await page.activate('.warnings a');
+  await page.shows(POSITIONS, ['9', '8']);
+  assert.deepEqual(await page.texts('main img'), []);
+  await page.enter('[name=log-time]', '.data.absent');
+  await page.shows(`${WARNINGS}, .empty`, /^Warning: Log time: left out .*\nNo events match\.$/);
+});
+
 test('archives are read only on request, and then for the list, the counts, an event and the download', async t => {
   const store = newStore('logs', Array.from({length: 21000}, (_, i) =>
     event('log-web', 'Line', {data: `"GET /item" request=R${i} done`, epoch_us: 17e14 + Math.floor(i / 10000) * 1000})), '--preserve');
