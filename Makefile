@@ -282,6 +282,8 @@ $(call obj,$(SHIM_SRC)): private CFLAGS_ALL += -Wp,-U_FORTIFY_SOURCE
 # The assembler includes these files, so the compiler does not list them as dependencies.
 $(call obj,serve/page/page.c): $(filter-out %.c,$(wildcard serve/page/*))
 $(call obj,serve/rest/openapi.c): $(wildcard serve/rest/openapi_*.json)
+# ccache does not see the files that the assembler includes.
+$(call obj,serve/page/page.c serve/rest/openapi.c): export CCACHE_DISABLE = 1
 
 $(STATIC_LIB): $(LIB_OBJ)
 	$(call say,AR,$@)
