@@ -11,6 +11,20 @@ recipes_setup() {
     new_store
 }
 
+# released_recipes: sets OLD to a directory with the recipes of 1.3.0.
+released_recipes() {
+    git -C "$REPO" cat-file -e d9d7c158 2>/dev/null || skip 'needs the history of the repository'
+    mkdir released
+    git -C "$REPO" archive d9d7c158 recipes | tar -x -C released
+    OLD=$PWD/released/recipes
+}
+
+# assert_same_members: all imported events have the same type and members, whichever recipe imported them.
+assert_same_members() {
+    esdb-read "${IMPORTED:---all}" | jq -c '[.event_type, (.data, .metadata // {} | map_values(type))]' | jq -cS . | sort -u >shapes
+    assert_equal "$(wc -l <shapes)" 1
+}
+
 # end_process [PID]
 end_process() {
     [ -n "${1:-}" ] || return 0
@@ -49,16 +63,17 @@ assert_imported() {
 # the file "numbers", as the server has them.
 export_through_trouble() {
     local name=$1 client=$2 code
+    local only_batches='[[ $* != *table=* ]] || exec "$real" "$@"' # to-postgres first looks at its table
     events 50 a | esdb-append -q
     for code in '"$real" "$@" && kill -KILL $PPID' 'kill -KILL $PPID'; do
-        wrap "$client" "$code"
+        wrap "$client" "$only_batches; $code"
         run -137 unless_it_hangs env PATH="$WRAPPED" "to-$name" --once --batch 20
     done
     unless_it_hangs "to-$name" --once
 
     server_down
     events 49 a 50 | esdb-append -q
-    wrap "$client" '"$real" "$@" || { touch failed; exit 1; }'
+    wrap "$client" "$only_batches"'; "$real" "$@" || { touch failed; exit 1; }'
     PATH=$WRAPPED "to-$name" --once --backoff 100ms --backoff-max 1s 3>&- &
     EXPORTER=$!
     wait_for 60 test -e failed

@@ -35,6 +35,7 @@ setup() {
 
 teardown() {
     end_process "$EXPORTER"
+    end_process "$SERVER"
     server_down
 }
 
@@ -100,18 +101,39 @@ assert_went_back() {
     assert_imported 10 .data.n
 }
 
-@test "the import fails on an outbox that was loaded from a dump" {
-    use_transactions() { seq "$1" | sed 's/.*/SELECT pg_current_xact_id();/' | sql >/dev/null; }
+use_transactions() { seq "$1" | sed 's/.*/SELECT pg_current_xact_id();/' | sql >/dev/null; }
+
+# move_by_dump STATEMENT: imports two rows, runs the statement, and moves the outbox to a server with lower transaction numbers.
+move_by_dump() {
     postgres_tool pg_basebackup -D other -c fast --no-sync
     use_transactions 50
     sql -c "$(rows 0 1)"
     from-postgres
+    sql -c "$1"
     postgres_tool pg_dump --clean -t outbox >dump.sql
     server_down
     rm -r "$PGDATA"
     mv "$PGHOST/other" "$PGDATA"
     server_up
     sql -f dump.sql
+}
+
+@test "rows that wait during a move to a younger server are refused, and the advice imports them in order" {
+    move_by_dump "$(rows 2 4)"
+    sql -c "$(rows 5 5)"
+    run ! from-postgres
+    assert_output --partial 'the outbox has rows from another server'
+    export RESUME=outbox-2
+    run ! from-postgres
+    sql -c "$(sed -n 's/.*after this statement: //p' <<<"$output")"
+    assert_empty_stdout from-postgres
+    sql -c "$(rows 6 6)"
+    assert_empty_stdout from-postgres
+    assert_imported 7 .data.n
+}
+
+@test "the import fails on an outbox that was loaded from a dump" {
+    move_by_dump SELECT
     use_transactions 100
     assert_went_back
     RESUME=outbox-2 from-postgres
@@ -155,4 +177,68 @@ assert_went_back() {
     EVENTS_TABLE=events unless_it_hangs to-postgres --once
     SUBSCRIPTION=second unless_it_hangs to-postgres --once --retries 0
     assert_equal "$(sql -v table="$EVENTS_TABLE" <<<'SELECT count(*) FROM :"table"')" 3
+}
+
+@test "the export refuses a table of the application, even one that it could not check at its start" {
+    sql -c 'DROP TABLE events' -c 'CREATE TABLE events (id bigserial PRIMARY KEY, type text, payload jsonb)'
+    create-tables
+    events 3 a | esdb-append -q
+    run -1 unless_it_hangs to-postgres --once
+    assert_output --partial 'set EVENTS_TABLE to another name, and run create-tables'
+    # shellcheck disable=SC2016 # the wrapper expands its own variables
+    wrap psql '[[ $* != *table=* ]] && exec "$real" "$@"'
+    run -123 unless_it_hangs env PATH="$WRAPPED" SUBSCRIPTION=unchecked to-postgres --once --retries 0
+    assert_equal "$(sql -c 'SELECT count(*) FROM events')" 0
+    export EVENTS_TABLE=exported
+    create-tables
+    unless_it_hangs to-postgres --once
+    assert_equal "$(sql -c 'SELECT count(*) FROM exported')" 3
+}
+
+@test "text keeps its letters in a Latin-1 database, in both directions" {
+    sql -c "CREATE DATABASE latin ENCODING LATIN1 LOCALE 'C' TEMPLATE template0"
+    export PGDATABASE=latin
+    create-tables
+    PGCLIENTENCODING=UTF8 sql -c "INSERT INTO outbox (stream, type, data) VALUES ('a', 'Row', '\"Zürich\"')"
+    from-postgres
+    assert_equal "$(esdb-read a | jq -r .data)" Zürich
+    unless_it_hangs to-postgres --once --retries 0
+    assert_equal "$(PGCLIENTENCODING=UTF8 received | jq -r .data)" Zürich
+}
+
+@test "both directions work through PgBouncer in transaction mode" {
+    local user=()
+    printf '%s\n' '[databases]' "postgres = host=$PGHOST port=5432 user=test" '[pgbouncer]' "unix_socket_dir = $PGHOST" \
+        'listen_port = 6432' 'auth_type = any' 'pool_mode = transaction' 'default_pool_size = 1' >pool.ini
+    [ "$(id -u)" -ne 0 ] || user=(-u nobody)
+    pgbouncer -q "${user[@]}" pool.ini 3>&- &
+    SERVER=$!
+    export PGPORT=6432
+    wait_for 60 sql -c SELECT
+    for range in '0 4' '5 9'; do
+        sql -c "$(rows "${range% *}" "${range#* }")"
+        assert_empty_stdout from-postgres
+    done
+    unless_it_hangs to-postgres --once --batch 3 --retries 0
+    assert_equal "$(received | jq .data.n)" "$(seq 0 9)"
+}
+
+@test "the import continues the cursor of 1.3, and the export its subscription and table" {
+    released_recipes
+    sql -c 'DROP TABLE outbox, events'
+    "$OLD/create-tables"
+    sql -c "$(rows 0 4)"
+    "$OLD/from-postgres"
+    unless_it_hangs "$OLD/to-postgres" --once
+    postgres_tool pg_dump -s -t outbox -t events | grep -v '^\\' >old.sql
+    # Without their rows' ids, only the cursor keeps the events from being imported again.
+    sql -c 'DELETE FROM events' -c 'UPDATE outbox SET uuid = gen_random_uuid() WHERE id < 5' -c "$(rows 5 9)"
+    assert_empty_stdout from-postgres
+    assert_imported 10 .data.n
+    assert_same_members
+    unless_it_hangs to-postgres --once
+    assert_equal "$(received | jq .data.n)" "$(seq 5 9)"
+    sql -c 'DROP TABLE outbox, events'
+    create-tables
+    postgres_tool pg_dump -s -t outbox -t events | grep -v '^\\' | diff old.sql -
 }
