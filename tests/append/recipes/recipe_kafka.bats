@@ -120,3 +120,75 @@ teardown() {
     SUBSCRIPTION=second unless_it_hangs to-kafka --once
     assert_equal "$(received | jq .data.n | xargs)" '0 1 0 1'
 }
+
+@test "the import continues the cursor of 1.3, and the export its subscription" {
+    released_recipes
+    produce 0 0 4
+    unless_it_hangs "$OLD/from-kafka"
+    produce 0 5 9
+    assert_empty_stdout from-kafka
+    assert_imported 10 .data.payload
+    assert_same_members
+    new_broker
+    unless_it_hangs "$OLD/to-kafka" --once
+    events 1 a | esdb-append -q
+    unless_it_hangs to-kafka --once
+    assert_equal "$(received | jq .position | sort -n)" "$(esdb-read --all | jq .position)"
+}
+
+@test "bytes that are not UTF-8 are kept, and leave the other strings of the message as they are" {
+    local bytes
+    echo 'é "😀\' | unless_it_hangs kcat -b "$BROKERS" -t events -P -p 0 -k $'\xff' -H $'time=\x01\x8f"\\é' -H by=é
+    for bytes in '\0\x80' '\xc0\x80' '\xed\xa0\x80' '\xf4\x90\x80\x80' '\xe2\x82' '€\xf4\x8f\xbf\xbf'; do
+        printf '%b\n' "$bytes"
+    done | unless_it_hangs kcat -b "$BROKERS" -t events -P -p 1
+    assert_empty_stdout from-kafka
+    assert_equal "$(esdb-read events-0 | jq -c '.data | [.key, .headers, .payload] | (.. | objects).bytes |= explode')" \
+        '[{"bytes":[255]},["time",{"bytes":[1,143,34,92,195,169]},"by","é"],"é \"😀\\"]'
+    assert_equal "$(esdb-read events-1 | jq -c '.data.payload | .bytes? // . | explode' | xargs)" \
+        '[0,128] [192,128] [237,160,128] [244,144,128,128] [226,130] [8364,1114111]'
+}
+
+# partition_has FIRST WORD…: replaces the broker by one with transactions, whose only partition has these records from offset FIRST.
+partition_has() {
+    echo "$*" >log
+    [ ! -e address ] || return 0
+    end_process "$SERVER"
+    python3 "$BATS_TEST_DIRNAME/transactional_broker.py" >address 3>&- &
+    SERVER=$!
+    wait_for 60 test -s address
+    BROKERS=$(<address)
+}
+
+@test "the import passes the removed markers of transactions that it has seen" {
+    partition_has 0 0 1 COMMIT
+    assert_empty_stdout from-kafka
+    partition_has 0 0 1 COMMIT COMMIT
+    for _ in 1 2; do assert_empty_stdout from-kafka; done
+    assert_equal "$(esdb-read gaps-kafka-events-0 --count)" 2
+    partition_has 4
+    assert_empty_stdout from-kafka
+    partition_has 4 2 COMMIT
+    assert_empty_stdout from-kafka
+    # After a failover, a message has the offset of the marker.
+    partition_has 4 2 3
+    assert_empty_stdout from-kafka
+    IMPORTED=events-0 assert_imported 4 .data.payload
+}
+
+@test "the import fails at removed offsets that it has not seen, and its advice passes them" {
+    partition_has 0 0 COMMIT
+    from-kafka
+    partition_has 4 1 COMMIT
+    run -1 unless_it_hangs from-kafka
+    assert_output --partial 'partition 0 has lost the offsets 2 to 3'
+    eval "${output##*run: }"
+    assert_empty_stdout from-kafka
+    IMPORTED=events-0 assert_imported 2 .data.payload
+}
+
+@test "an unknown topic is named" {
+    partition_has 0
+    TOPIC=other run -4 unless_it_hangs from-kafka
+    assert_output --partial 'from-kafka: other: Broker: Unknown topic'
+}
