@@ -76,34 +76,106 @@ teardown() {
     assert_imported 20 '.data.payload | fromjson | .position'
 }
 
-# purge: removes all messages of the stream.
-purge() {
+# send SUBJECT BODY [HEADERS]: the last two may have escapes. Waits until JetStream has accepted the message.
+send() {
     local connection
+    printf 'NATS/1.0\r\n%b\r\n' "${3:-}" >header
+    { cat header; printf %b "$2"; } >message
     exec {connection}<>"/dev/tcp/${NATS/://}"
-    # shellcheck disable=SC2016 # the dollar sign belongs to the subject
-    printf 'CONNECT {}\r\nSUB done 1\r\nPUB $JS.API.STREAM.PURGE.EVENTS done 0\r\n\r\n' >&"$connection"
-    unless_it_hangs grep -q '"success":true' <&"$connection"
+    { printf 'CONNECT {"headers":true}\r\nSUB done 1\r\nHPUB %s done %d %d\r\n' "$1" "$(wc -c <header)" "$(wc -c <message)"
+      cat message
+      printf '\r\n'; } >&"$connection"
+    unless_it_hangs grep -qE '"success":true|"seq": ?[1-9]|"created"' <&"$connection"
     exec {connection}>&-
 }
 
-@test "without the message of the cursor, the age of the stream shows whether it is the same" {
+# ask REQUEST [BODY]: sends a request about the stream EVENTS.
+ask() { send "\$JS.API.STREAM.$1.EVENTS" "${2:-}"; }
+
+@test "without the message of the cursor, a younger stream is refused as long as it has earlier messages" {
     jetstream create EVENTS events
     publish 0 4
     from-nats
-    purge
+    ask PURGE
     server_down
     server_up
     publish 5 9
-    assert_empty_stdout from-nats
+    run -0 from-nats
+    assert_output ''
     assert_imported 10 '.data.payload | fromjson | .position'
     server_down
     rm -r nats
     server_up
     jetstream create EVENTS events
-    publish 10 19
-    purge
+    publish 10 29
+    ask MSG.DELETE '{"seq":10}'
     run -1 from-nats
     assert_output --partial 'EVENTS has gone back in time'
+    ask PURGE '{"seq":11}'
+    run -0 from-nats
+    assert_output --partial 'its first 10 messages were removed unread'
+}
+
+@test "the import continues when restarts have changed the stream's time of creation" {
+    jetstream create EVENTS events
+    publish 0 4
+    from-nats
+    server_down
+    server_up
+    ask UPDATE '{"name":"EVENTS","subjects":["events"],"max_msgs":1000}'
+    ask PURGE
+    server_down
+    server_up
+    from-nats
+    publish 5 9
+    from-nats
+    assert_imported 10 '.data.payload | fromjson | .position'
+}
+
+# shellcheck disable=SC2016 # the dollar signs belong to the subject
+@test "headers, binary values and the subjects of buckets are imported" {
+    jetstream create EVENTS '$KV.shop.>'
+    send '$KV.shop.a' '\xff\0' 'ce-type: a: é\r\nBy: 1\r\nBy: \x8f\r\n'
+    send '$KV.shop.a' é
+    assert_empty_stdout from-nats
+    assert_equal "$(esdb-read '_$KV.shop.a' | jq -ac '.data | [.payload, .headers]')" \
+        '[{"bytes":"\u00ff\u0000"},{"ce-type":["a: \u00e9"],"By":["1",{"bytes":"\u008f"}]}]'$'\n''["\u00e9",null]'
+}
+
+@test "only the reply of a stream acknowledges an event" {
+    python3 -c '
+import os, socket
+server = socket.create_connection(os.environ["NATS"].split(":")).makefile("rwb", 0)
+server.write(b"CONNECT {\"headers\":true}\r\nSUB events 1\r\nPING\r\n")
+for line in server:
+    if line.startswith(b"PONG"):
+        open("is-listening", "w").close()
+    if line.startswith(b"HMSG"):
+        server.write(b"PUB %b 2\r\n{}\r\nPUB %b 2\r\nok\r\n" % (line.split()[3], line.split()[3]))' 3>&- &
+    EXPORTER=$!
+    wait_for 60 test -e is-listening
+    run -1 publish 0 0
+    assert_output --partial 'no stream has answered'
+    jetstream create EVENTS events
+    publish 0 9
+    assert_equal "$(received | jq .position)" "$(seq 0 9)"
+}
+
+@test "the import continues the cursor of 1.3, and the export its subscription" {
+    released_recipes
+    jetstream create EVENTS events
+    for n in 0 1 2 3; do
+        send events $n
+        if [ $n -lt 2 ]; then "$OLD/from-nats"; else assert_empty_stdout from-nats; fi
+    done
+    assert_imported 4 .data.payload
+    assert_same_members
+    unless_it_hangs "$OLD/to-nats" --once
+    ask DELETE
+    jetstream create EVENTS events
+    events 1 a | esdb-append -q
+    unless_it_hangs to-nats --once
+    assert_equal "$(received | jq -r .stream_id)" a
 }
 
 @test "the import continues after a cursor that is only a sequence number" {
