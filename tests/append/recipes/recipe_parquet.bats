@@ -59,3 +59,64 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     ESDB_STORE=copy from-parquet
     assert_equal "$(contents -S copy)" "$(contents)"
 }
+
+@test "archived events are exported, and the last file is kept while an archive is missing" {
+    events 20 a | esdb-append -q
+    esdb-scavenge -q --keep 5 --no-require-snapshot --archive="$PWD/archives" a
+    to-parquet
+    mv archives away
+    run -9 to-parquet
+    esdb-init copy
+    ESDB_STORE=copy from-parquet
+    assert_equal "$(contents -S copy)" "$(contents --with-archive=away)"
+}
+
+@test "half of a surrogate pair comes back from data, and is refused in metadata" {
+    esdb-init copy
+    printf '%s\n' '"cut \ud83d"' '{"a":["\uDE00",1.50]}' '"\ud83d\ude00 \\ud83d"' | esdb-append -q --json -t Said a
+    esdb-append -q b <<<'{"event_type":"A","event_id":"odd","metadata":{"by":"\ud83d"}}'
+    run -1 to-parquet
+    assert_output --regexp 'position [0-9]+ in b .* esdb-scavenge --erase odd'
+    esdb-scavenge -q --erase odd
+    to-parquet
+    assert_equal "$(duckdb -init /dev/null -list -noheader -c "SELECT count(data) FROM 'events.parquet'")" 1
+    ESDB_STORE=copy from-parquet
+    assert_equal "$(esdb-read -S copy a --output data)" "$(esdb-read a --output data)"
+}
+
+@test "an event of nearly the largest size comes back" {
+    esdb-init copy
+    python3 -c 'print("\"" + "\\\"\u044f" * 4000000 + "\"")' | esdb-append -q --json -t Long a
+    to-parquet
+    ESDB_STORE=copy from-parquet
+    cmp <(esdb-read a --output data) <(esdb-read -S copy a --output data)
+}
+
+@test "neither .duckdbrc nor the name of a folder changes the events, but a folder may supply a missing column" {
+    export HOME=$PWD PARQUET_FILE=data=2024/events.parquet
+    printf '%s\n' '.timer on' 'SELECT 1;' >.duckdbrc
+    mkdir data=2024
+    events 3 a | esdb-append -q
+    to-parquet
+    duckdb -c "COPY (FROM read_parquet('$PARQUET_FILE', hive_partitioning = false)) TO 'parts' (FORMAT parquet, PARTITION_BY stream_id)"
+    for PARQUET_FILE in "$PARQUET_FILE" 'parts/*/*.parquet'; do
+        rm -rf copy
+        esdb-init copy
+        ESDB_STORE=copy from-parquet
+        assert_equal "$(contents -S copy)" "$(contents)"
+    done
+}
+
+@test "the file has the columns and types of 1.3, and continues its import" {
+    released_recipes
+    esdb-init copy
+    events 3 a | esdb-append -q
+    "$OLD/to-parquet"
+    duckdb -csv -c "DESCRIBE 'events.parquet'" >old
+    ESDB_STORE=copy "$OLD/from-parquet"
+    events 3 a 3 | esdb-append -q
+    to-parquet
+    duckdb -csv -c "DESCRIBE 'events.parquet'" | diff old -
+    ESDB_STORE=copy from-parquet
+    assert_equal "$(contents -S copy)" "$(contents)"
+}
