@@ -43,7 +43,11 @@ setup() {
 @test "--help shows how to run a recipe, without its address" {
     local recipe
     for recipe in "$REPO"/recipes/*; do
-        run "$recipe" --help
+        run -0 --separate-stderr "$recipe" --help
         assert_output --regexp "^usage: .*${recipe##*/}"
+    done
+    for recipe in to-{kafka,nats,postgres}; do
+        run -0 unless_it_hangs "$recipe" --once --help
+        assert_output --regexp "^usage: .*$recipe"
     done
 }
