@@ -156,7 +156,8 @@ struct esdb {
     struct es_live live;
     struct es_replaced replaced;
     struct es_remounted remounted;
-    struct es_seams *seams; /* owned: seams.h. NULL: the store is being created */
+    struct es_kept_scan *kept_scan; /* owned: log/tail_scan.c. NULL: none */
+    struct es_seams *seams;         /* owned: seams.h. NULL: the store is being created */
     struct es_parked_cache parked;
     struct es_segment *segments[ES_SEGMENT_CHAINS]; /* open for reading: segment.h */
     unsigned segment_files;                         /* how many of them have a descriptor */

@@ -1,10 +1,13 @@
 #include "libcore/log/tail_scan.h"
 
+#include <stdlib.h>
+
 #include "format/bytes.h"
 #include "libcore/files/backup_end.h"
 #include "libcore/files/raft_state.h"
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/archive_calls.h"
 
 static struct fmt_mark mark_of(const struct fmt_walk *w, uint64_t segment, uint64_t frame_offset) {
     return (struct fmt_mark){.index = w->index - 1,
@@ -127,7 +130,7 @@ void es_scan_behind(struct es_segment *seg, const struct fmt_mark *m, uint64_t t
 
 /* ---- without the append lock ---- */
 
-int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan *s, struct esdb_error *err) {
+static int read_and_scan(esdb *db, struct es_segment *seg, struct es_tail_scan *s, struct esdb_error *err) {
     struct es_reader bytes = {0};
     struct fmt_walk w;
     int fd = seg->is_compressed ? -1 : es_segment_descriptor(db, seg, NULL);
@@ -143,6 +146,31 @@ int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan 
     scan(seg, &w, db->settings.incarnation, s);
     rc = es_reader_result(&bytes, 0, err);
     es_reader_close(&bytes);
+    return rc;
+}
+
+/* A backup has no head page, so every look-up in it needs a scan. Nobody appends to it, so one serves while the file is the same. */
+struct es_kept_scan {
+    struct stat file;
+    struct es_tail_scan scan;
+};
+
+static bool is_unchanged(const struct stat *was, const struct stat *now) {
+    return was->st_dev == now->st_dev && was->st_ino == now->st_ino && was->st_size == now->st_size &&
+           was->st_ctim.tv_sec == now->st_ctim.tv_sec && was->st_ctim.tv_nsec == now->st_ctim.tv_nsec;
+}
+
+int es_scan_tail_unlocked(esdb *db, struct es_segment *seg, struct es_tail_scan *s, struct esdb_error *err) {
+    struct stat file;
+    const int fd = db->settings.backup ? es_segment_descriptor(db, seg, NULL) : -1;
+    const bool may_keep = fd >= 0 && es_fstat_with_times(fd, &file) == 0 && (uint64_t)file.st_size == seg->file_size;
+    if (may_keep && db->kept_scan && is_unchanged(&db->kept_scan->file, &file)) {
+        *s = db->kept_scan->scan;
+        return 0;
+    }
+    const int rc = read_and_scan(db, seg, s, err);
+    if (rc == 0 && may_keep && (db->kept_scan || (db->kept_scan = malloc(sizeof *db->kept_scan))))
+        *db->kept_scan = (struct es_kept_scan){file, *s};
     return rc;
 }
 

@@ -75,6 +75,7 @@ void esdb_close(esdb *db) {
     es_segments_close(db);
     es_seams_close(db);
     es_buffer_release(&db->parked.list);
+    free(db->kept_scan);
     es_block_cache_close(db->block_cache);
     es_block_memory_free(db->block_memory);
     es_active_close(db);
