@@ -103,10 +103,11 @@ static void report_expired(const struct cmd_fold_request *r, const struct expire
                 "them (first: %s)",
                 expired->count, expired->count == 1 ? " was" : "s were", expired->first);
     cmd_message(
-        "%sthis folds only the streams that still have events, and so omits states that are kept only in snapshots:",
+        "%sthis folds only the streams that still have events in the log, and so omits states that are kept only "
+        "in snapshots or archives; fill in your pattern and options, and give -S to both tools:",
         other_remedy(r));
     cmd_message("%s", "esdb-stream list PATTERN | jq -r 'select(.count > 0).stream_id' | xargs -r -d '\\n' esdb-fold "
-                      "--per-stream --literal");
+                      "OPTIONS --per-stream --literal --");
 }
 
 /* The default fold lets the fields of one stream overwrite those of another. */

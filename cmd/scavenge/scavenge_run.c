@@ -305,14 +305,19 @@ static void tell_of_inherited(esdb *db, const char *directory, const esdb_plan *
 static void hint_at_tiny_archives(const struct cmd_scavenge_request *q, const esdb_plan *p, size_t archives) {
     size_t count;
     const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < count; i++)
-        bytes += cuts[i].bytes;
-    if (!q->quiet && archives >= MANY_ARCHIVES && bytes > 0 && bytes / archives < TINY_ARCHIVE)
-        es_hint("%zu archives of so few events take more space than those did in the log; keep short streams in the "
-                "store, and "
-                "compress it with: esdb-scavenge --compact-only --compress",
-                archives);
+    size_t tiny = 0, large = 0;
+    for (size_t i = 0; i < count; i++) {
+        tiny += cuts[i].bytes > 0 && cuts[i].bytes < TINY_ARCHIVE;
+        large += cuts[i].bytes >= TINY_ARCHIVE;
+    }
+    if (q->quiet || tiny < MANY_ARCHIVES || archives < large + MANY_ARCHIVES)
+        return;
+    cmd_out_flush(cmd_stdout());
+    es_hint(
+        "%zu archives of so few events take more space than those did in the log; to keep short streams in the store, "
+        "end their policy with esdb-stream set --no-archive --max-age 0 PATTERN, and run esdb-scavenge --compact-only "
+        "--compress",
+        archives);
 }
 
 int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {

@@ -80,17 +80,41 @@ assert_few_helpers() {
     assert_regex "$stderr" '98 streams were left out, .*\(first: order-1\)'
 
     advice=$(grep -o 'esdb-stream list.*' <<<"$stderr")
+    advice=${advice/OPTIONS/--fields stream}
     run_split bash -c "${advice/PATTERN/"'order-???'"}"
     assert_equal "$status $stderr" '0 '
-    assert_equal "${#lines[@]}" 21
+    assert_equal "${#lines[@]} ${lines[0]}" '21 {"stream":"order-100"}'
 }
 
 @test "only a person is told that many tiny archives take more space than the log" {
     cp -a store other
     run -0 esdb-scavenge -S ./other --keep 0 --no-require-snapshot --archive 'order-*'
     refute_output --partial 'hint: '
-    ESDB_CLIENT_WATCHED=1 run -0 esdb-scavenge --keep 0 --no-require-snapshot --archive 'order-*'
-    assert_output --partial 'hint: 120 archives of so few events'
+    seq -f %0100g 4000 | esdb-append -q --lines -t Line log
+    esdb-stream set --max-count 5 log
+    esdb-stream set --max-age 1ms --archive 'order-*'
+    ESDB_CLIENT_WATCHED=1 run -0 esdb-scavenge --no-require-snapshot
+    assert_line --regexp '^esdb-scavenge: hint: 120 archives of so few events'
+    advice=$(grep -o 'esdb-stream set [^,]*' <<<"$output")
+    eval "${advice/PATTERN/"'order-*'"}"
+    assert_equal "$(esdb-stream set | jq -r .pattern)" log
+}
+
+@test "a restore and a check of a backup do not read its newest segment again for each archive" {
+    local few
+    new_store large
+    export ESDB_STORE=$PWD/large
+    reads_of() {
+        esdb-scavenge -q --keep 0 --no-require-snapshot --archive "$2"
+        esdb-backup -q --copy "$1"
+        # shellcheck disable=SC2016 # the inner shell expands these
+        bash -ec 'esdb-backup restore -q "$0" "$0.new"; esdb-backup -q --verify "$0"; sed -n "s/^rchar: //p" /proc/$$/io' "$1"
+    }
+    [ -r /proc/self/io ] || skip 'needs the accounting of I/O'
+    seq -f '{"stream_id":"order-%g","event_type":"Placed"}' 50 | esdb-append -q
+    seq -f %0200g 10000 | esdb-append -q --lines -t Line log
+    few=$(reads_of few 'order-1')
+    (($(reads_of many 'order-*') < 2 * few))
 }
 
 @test "a pattern whose events fill most of the log is not read event by event" {
