@@ -165,7 +165,7 @@ function __esdb_names -a kind beginning
         case '<commands>'
             complete -C (string escape -n -- $beginning)
         case '<files>'
-            complete -C "__esdb_no_such_command "(string escape -n -- $beginning | string replace -r '^\\\\~' '~')
+            complete -C "__esdb_no_such_command "(string escape -n -- $beginning | string replace -r '^\\\\([~$])' '$1')
         case '<directories>'
             __esdb_names '<files>' $beginning | string match -r '.*/$'
     end 2>/dev/null

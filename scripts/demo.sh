@@ -18,8 +18,8 @@ if [ ! -x "$bin/esdb-append" ]; then
     exit 1
 fi
 export PATH="$bin:$PATH" LC_ALL=C.UTF-8
-unset ESDB_STORE ESDB_OUTPUT ESDB_COLOR
-log=${DEMO_LOG:-/var/log/dpkg.log}
+unset ESDB_STORE ESDB_OUTPUT ESDB_COLOR CDPATH
+log=$(realpath -ms -- "${DEMO_LOG:-/var/log/dpkg.log}")
 
 # ---- the directory, and its end --------------------------------------------------------------------------------------
 
@@ -157,9 +157,8 @@ form_cluster() {
 show_cluster() {
     local node leader others
     say 'esdb-raftd replicates a store to several machines. Here, all run on one.'
-    unset ESDB_STORE
     umask 077 # an invitation is like a password
-    set_up 'export ESDB_TIMEOUT=60s'
+    set_up 'unset ESDB_STORE; export ESDB_TIMEOUT=60s'
     form_cluster
     say '' 'Any node takes an append, and confirms it once two have it on disk:'
     run 'esdb-append -q -S ./c -t OrderPlaced -d total=12 order-1'
@@ -207,7 +206,7 @@ from_package_log() {
             if [ -r "$log.$n" ]; then cat "$log.$n"; fi
         done
         if [ -r "$log" ]; then cat "$log"; fi
-    } | only_text | grep -E '^[0-9-]+ [0-9:]+ [a-z]+ [a-z]' | tail -n "${DEMO_LINES:-100000}" >input.txt || true
+    } | only_text | grep -E '^[0-9-]+ [0-9:]+ [a-z]+ [a-z0-9]' | tail -n "${DEMO_LINES:-100000}" >input.txt || true
     what='the package log of this machine' stream=dpkg
     choose_action install upgrade remove
 }
@@ -259,7 +258,7 @@ state() {
 
 # ---- the demo --------------------------------------------------------------------------------------------------------
 
-import="esdb-append -q --lines -t Line --resume import --files $file $stream"
+import="esdb-append -q --lines -t Line --resume cron --files $file $stream"
 is_action="'.data.action == \"$action\"'"
 
 show_import() {
@@ -269,7 +268,7 @@ show_import() {
     # shellcheck disable=SC2016 # shown as it would be typed
     set_up 'esdb-init store && export ESDB_STORE=$PWD/store'
     run "$import"
-    say 'With --resume, a second run adds no line twice. esdb-read counts them:'
+    say '--resume NAME saves the progress, so a second run adds no line twice.' 'esdb-read counts them:'
     run "$import"
     run "esdb-read $stream --count" "$(wc -l <"$file")"
 }
@@ -289,7 +288,7 @@ show_subscription() {
         'With --name, the store remembers how far it got. --once suits a cron job.'
     run "esdb-tail --name audit $stream --parse \"\$line\" \\
 --select $is_action --once | wc -l" "$(field 1 | wc -l)"
-    say "The log grows, and the next run gets only the new $selected:"
+    say "The log grows by its last lines, and the next run gets only the new $selected:"
     run "cat new-lines >>$file"
     run "$import"
     run 'esdb-tail --name audit --once --fields data.name -R' "$(field 4 new-lines)"
