@@ -199,22 +199,22 @@ log() {
 imported() { esdb-read "${TARGET_STREAM:-journal}" | jq -r .data.N | xargs; }
 cursor_of() { journalctl -D journal -o json "N=$1" | jq -r .__CURSOR; }
 
-# during_reading FORMAT CODE: for a command with $WRAPPED as its PATH, CODE runs in place of the journalctl that reads all new
-# entries in this format.
+# during_reading OPTION CODE: for a command with $WRAPPED as its PATH, CODE runs in place of the journalctl that reads all new
+# entries with this option.
 during_reading() {
     # shellcheck disable=SC2016 # the wrapper expands its own variables
-    wrap journalctl '[[ $* == *"-o '"$1"'"* && $* != *"-n "* ]] || exec "$real" "$@"; '"$2"
+    wrap journalctl '[[ $* == *"--'"$1"'"* && $* != *"-n "* ]] || exec "$real" "$@"; '"$2"
 }
 
 @test "a file that either reading overlooks loses no entry" {
-    local format
+    local option
     log system 0 1
     log user 2 3
     log system 4 5
-    for format in export json; do
-        export RESUME=$format TARGET_STREAM=$format
+    for option in output-fields all; do
+        export RESUME=$option TARGET_STREAM=$option
         # shellcheck disable=SC2016 # the wrapper expands its own variables
-        during_reading $format 'mv journal/user.journal .; "$real" "$@"; mv user.journal journal'
+        during_reading $option 'mv journal/user.journal .; "$real" "$@"; mv user.journal journal'
         PATH=$WRAPPED from-journal -D journal
         assert_equal "$(imported)" '0 1'
         from-journal -D journal
@@ -254,6 +254,43 @@ during_reading() {
     for n in "${!rows[@]}"; do
         assert_equal "${rows[n]}: $(TARGET_STREAM=j$n imported)" "${rows[n]}: $(seq "${rows[n]%% *}" 9 | xargs)"
     done
+}
+
+@test "a first run that finds nothing fixes where the import begins" {
+    local round n rows=(-b '-n 1' '--since now')
+    log first 0 1
+    for round in first later; do
+        for n in "${!rows[@]}"; do
+            # shellcheck disable=SC2086 # several words
+            RESUME=j$n TARGET_STREAM=j$n from-journal -D journal ${rows[n]} N=2 N=3 N=4
+        done
+        [ $round = first ] || break
+        log first-2 2 2
+        log second 3 4 "$SECOND_BOOT"
+    done
+    for n in "${!rows[@]}"; do assert_equal "$(TARGET_STREAM=j$n imported)" '2 3 4'; done
+}
+
+@test "alternatives with + continue after a reboot, and a value may look like an option" {
+    log first 0 1
+    from-journal -D journal N=0 + N=1 + N=3
+    log second 2 3 "$SECOND_BOOT"
+    assert_empty_stdout from-journal -D journal N=0 + N=1 + N=3
+    assert_equal "$(imported)" '0 1 3'
+    RESUME=b TARGET_STREAM=b from-journal -D journal -g 'shutdown -h now|2$'
+    assert_equal "$(TARGET_STREAM=b imported)" 2
+}
+
+@test "a filter of 1.3 with spaces continues, and one that was read backwards is refused" {
+    released_recipes
+    log first 0 2
+    "$OLD/from-journal" -D journal -g 'sudo -u|[0-9]' --no-pager
+    RESUME=b TARGET_STREAM=b "$OLD/from-journal" -D journal -n 2 -g .
+    log second 3 4
+    assert_empty_stdout from-journal -D journal -g 'sudo -u|[0-9]' --no-pager
+    assert_imported 5 .data.N
+    RESUME=b TARGET_STREAM=b run -1 from-journal -D journal -n 2 -g .
+    assert_output --partial 'reading backwards'
 }
 
 @test "--until and the id of a boot limit every run" {
