@@ -184,15 +184,23 @@ move_by_dump() {
     create-tables
     events 3 a | esdb-append -q
     run -1 unless_it_hangs to-postgres --once
-    assert_output --partial 'set EVENTS_TABLE to another name, and run create-tables'
+    assert_output --partial 'set EVENTS_TABLE and SUBSCRIPTION to new names, and run create-tables'
     # shellcheck disable=SC2016 # the wrapper expands its own variables
     wrap psql '[[ $* != *table=* ]] && exec "$real" "$@"'
     run -123 unless_it_hangs env PATH="$WRAPPED" SUBSCRIPTION=unchecked to-postgres --once --retries 0
     assert_equal "$(sql -c 'SELECT count(*) FROM events')" 0
-    export EVENTS_TABLE=exported
+    export EVENTS_TABLE=exported SUBSCRIPTION=exported
     create-tables
     unless_it_hangs to-postgres --once
     assert_equal "$(sql -c 'SELECT count(*) FROM exported')" 3
+}
+
+@test "a table that was named may have other names of columns, unless it numbers its own rows" {
+    sql -c 'CREATE TABLE mine (pos bigint PRIMARY KEY, id text, body jsonb)' -c 'CREATE TABLE orders (n bigserial, id text, body jsonb)'
+    events 3 a | esdb-append -q
+    EVENTS_TABLE=orders run -1 unless_it_hangs to-postgres --once
+    EVENTS_TABLE=mine unless_it_hangs to-postgres --once
+    assert_equal "$(sql -c 'SELECT count(*) FROM mine')" 3
 }
 
 @test "text keeps its letters in a Latin-1 database, in both directions" {
