@@ -71,6 +71,16 @@ contents() { esdb-read --all "$@" --output csv --fields stream_id,version,event_
     assert_equal "$(contents -S copy)" "$(contents --with-archive=away)"
 }
 
+@test "a failed export leaves no file, and a location can be named" {
+    events 20 a | esdb-append -q
+    esdb-scavenge -q --keep 5 --no-require-snapshot --archive="$PWD/archives" a
+    mv archives away
+    run -9 to-parquet
+    assert_equal "$(find . -maxdepth 1 -name 'events.*')" ''
+    to-parquet --with-archive=away
+    assert_equal "$(duckdb -init /dev/null -list -noheader -c "SELECT count(*) FROM 'events.parquet' WHERE stream_id = 'a'")" 20
+}
+
 @test "half of a surrogate pair comes back from data, and is refused in metadata" {
     esdb-init copy
     printf '%s\n' '"cut \ud83d"' '{"a":["\uDE00",1.50]}' '"\ud83d\ude00 \\ud83d"' | esdb-append -q --json -t Said a
