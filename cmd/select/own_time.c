@@ -1,6 +1,7 @@
 /* own_time.c: see own_time.h. */
 #include "cmd/select/own_time.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "cmd/options/parser.h"
@@ -13,12 +14,25 @@
 #define MEMBERS_MAX 100
 #define DEPTH_MAX 3
 
-enum form { NO_TIME, NUMBER, DATE, DATE_AND_CLOCK };
+/* What logs call the time of an entry. Only letters are compared, in lower case, so "@timestamp" and "eventTime" are among them. */
+static const char *const time_names[] = {
+    "time",       "timestamp",   "ts",           "t",         "date",    "datetime",   "day",
+    "epoch",      "epochms",     "epochus",      "eventtime", "logtime", "occurredat", "realtimetimestamp",
+    "timemillis", "timestampms", "timeunixnano", "unixtime"};
+
+enum form { NO_TIME, DATE, NUMBER, DATE_AND_CLOCK };
+
+struct candidate {
+    bool is_named; /* as the time of the entry */
+    unsigned depth;
+    struct esdb_text value;
+    enum form form;
+};
 
 struct search {
     const struct esdb_event *e;
     struct cmd_own_time found;
-    enum form form; /* of the old time that was found */
+    struct candidate best; /* the old time that was found */
     bool has_near_time;
     unsigned members;
 };
@@ -28,6 +42,32 @@ static bool is_number(struct esdb_text json) {
         if (!fmt_is_digit(json.at[i]) && !strchr("\".eE+", json.at[i]))
             return false;
     return true;
+}
+
+static bool is_time_name(struct esdb_text key) {
+    char letters[32] = "";
+    size_t len = 0;
+
+    for (size_t i = 0; i < key.len && len < sizeof letters - 1; i++)
+        if (isalpha((unsigned char)key.at[i]))
+            letters[len++] = (char)tolower((unsigned char)key.at[i]);
+    for (size_t i = 0; i < sizeof time_names / sizeof *time_names; i++)
+        if (strcmp(letters, time_names[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Length decides last, because a time is shorter than a message that contains one. */
+static bool is_better(const struct candidate *a, const struct candidate *b) {
+    if (a->is_named != b->is_named)
+        return a->is_named;
+    if ((a->form == DATE) != (b->form == DATE))
+        return b->form == DATE;
+    if (a->depth != b->depth)
+        return a->depth < b->depth;
+    if (a->form != b->form)
+        return a->form > b->form;
+    return a->value.len < b->value.len;
 }
 
 /* Reads the value at the path as --log-time would. */
@@ -42,24 +82,28 @@ static enum form read_time(const struct esdb_event *e, const char *path, struct 
         if (cmd_was_given("parse"))
             es_log_time_follow_line(t);
         if (es_logged_is_found(es_log_time_read(t, e, logged_us)))
-            form = is_number(value) ? NUMBER : es_log_time_is_date_alone(t, e) ? DATE : DATE_AND_CLOCK;
+            form = es_log_time_is_date_alone(t, e) ? DATE : es_shows_clock(value) ? DATE_AND_CLOCK : NUMBER;
     }
     es_log_time_close(t);
     es_buffer_release(&json);
     return form;
 }
 
-static void try_path(struct search *s, const char *path, struct esdb_text value) {
+static void try_path(struct search *s, const char *path, struct candidate c) {
     uint64_t logged_us;
-    const enum form form = read_time(s->e, path, value, &logged_us);
-    const uint64_t length_us = form == DATE ? CMD_DAY_US : 0;
 
-    if (form == NO_TIME || logged_us > s->e->epoch_us + CMD_DAY_US)
+    c.form = read_time(s->e, path, c.value, &logged_us);
+
+    const uint64_t length_us = c.form == DATE ? CMD_DAY_US : 0;
+    const bool is_credible = c.is_named || c.form == DATE_AND_CLOCK;
+
+    if (c.form == NO_TIME || logged_us > s->e->epoch_us + CMD_DAY_US)
         return;
     if (logged_us + length_us + CMD_DAY_US >= s->e->epoch_us) {
         s->has_near_time = true;
-    } else if (form > s->form) {
-        s->form = form;
+    } else if (is_credible && (s->best.form == NO_TIME || is_better(&c, &s->best))) {
+        s->best = c;
+        s->found.is_date_alone = c.form == DATE;
         s->found.logged_us = logged_us;
         snprintf(s->found.path, sizeof s->found.path, "%s", path);
     }
@@ -84,7 +128,7 @@ static void try_members(struct search *s, const char *parent, struct esdb_text o
         if (snprintf(path, sizeof path, "%s.%.*s", parent, (int)step.len, step.at) >= (int)sizeof path)
             continue;
         if (*value.at != '{')
-            try_path(s, path, value);
+            try_path(s, path, (struct candidate){.is_named = is_time_name(key), .depth = depth, .value = value});
         else if (depth < DEPTH_MAX)
             try_members(s, path, value, depth + 1);
     }
@@ -93,12 +137,13 @@ static void try_members(struct search *s, const char *parent, struct esdb_text o
 struct cmd_own_time cmd_find_own_time(const struct esdb_event *e) {
     struct search s = {.e = e, .found.appended_us = e->epoch_us};
 
-    try_path(&s, ".data", e->data);
+    /* A line of text needs no name, unless it is only a number. */
+    try_path(&s, ".data", (struct candidate){.is_named = !is_number(e->data), .value = e->data});
     if (!e->binary && fmt_text_begins(e->data, "{"))
         try_members(&s, ".data", e->data, 1);
     if (s.has_near_time)
         s.found.kind = CMD_OWN_TIME_IS_NEAR;
-    else if (s.form != NO_TIME)
+    else if (s.best.form != NO_TIME)
         s.found.kind = CMD_OWN_TIME_IS_OLD;
     return s.found;
 }

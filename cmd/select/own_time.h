@@ -1,7 +1,7 @@
 /* own_time.h: finds where an event holds a time of its own, in order to advise --log-time.
  *
- * A path holds a time if and only if --log-time can read one there. Of several, the first with a time of day counts, then the
- * first with a date alone, and only then a number, which may be an id. */
+ * A path holds the time of the event if --log-time can read one there, and either its name says so or the value shows a time of
+ * day. Under any other name, a number may be an id, and a date a birthday. */
 #ifndef CMD_SELECT_OWN_TIME_H
 #define CMD_SELECT_OWN_TIME_H
 
@@ -21,6 +21,7 @@ struct cmd_own_time {
     uint64_t appended_us;
     uint64_t logged_us; /* of an old time */
     char path[200];     /* likewise; the argument of --log-time */
+    bool is_date_alone; /* likewise */
 };
 
 /* Times after the append are ignored, because they cannot say when the event was logged. */

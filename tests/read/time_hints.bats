@@ -78,6 +78,32 @@ one_hint() {
     one_hint "$add.ts" esdb-read number --with-archive --count-by day
 }
 
+@test "of several times, the hint names that of the entry, and says if it has only days" {
+    export TZ=UTC
+    local old n=0 path data
+    old=$(ago '10 days')
+    while read -r path data; do
+        esdb-append -q --json -t Line "s$((++n))" <<<"$data"
+        one_hint "add --log-time $path" esdb-read "s$n" --since -1d
+    done <<EOF
+.data.time {"user":{"created_at":"2019-01-01T10:00:00Z"},"time":"$old"}
+.data.time {"log":"2019-01-01 10:00:00","stream":"stdout","time":"$old"}
+.data.ts {"job":{"time":"2019-01-01T10:00:00Z"},"ts":$(ago '10 days' %s)}
+.data.eventTime {"date":"${old%T*}","eventTime":"$old"}
+.data.seen {"message":"2019-01-01 10:00:00 started","seen":"$old"}
+.data.__REALTIME_TIMESTAMP {"id":1234567890,"__REALTIME_TIMESTAMP":"$(ago '10 days' %s)000000"}
+EOF
+    printf '%s\n' date,time "$(ago '10 days' %F,%T)" | esdb-append -q --csv -t Row table
+    one_hint '.data.date, but that has only days, so each event counts as the midnight that begins its day' esdb-read table --since -1d
+}
+
+@test "an id, a size, a phone number or a birthday gets no hint" {
+    esdb-append -q --json -t Made member <<<'{"id":1234567890,"size":1073741824,"phone":"1234567890 home","birthday":"1985-04-12"}'
+    esdb-append -q --json -t Made whole <<<1234567890
+    assert_silent messages esdb-read member --since -1h
+    assert_silent messages esdb-read whole --since -1h
+}
+
 @test "in a pager, the hint comes before the events" {
     import_old_logs
     PAGER='tee paged' script -qec 'esdb-read text --since -1d' /dev/null </dev/null >/dev/null
