@@ -265,7 +265,7 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
-/* Whoever reads in a pager may never get to the end, so the hint about times comes first there. */
+/* A pager or a command such as head may never read to the end, so the hint about times comes first there. */
 static void take_first_event(esdb *db, const struct esdb_query *q, struct answer *a, const struct esdb_event *e) {
     const bool may_lack_fields = a->tally && cmd_has("parse"); /* it makes only those that the tally reads */
 
@@ -278,7 +278,7 @@ static void take_first_event(esdb *db, const struct esdb_query *q, struct answer
     cmd_progress_end(&a->progress);
     if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
         cmd_pager_begin();
-    if (cmd_pager_is_running())
+    if (cmd_pager_is_running() || (!cmd_stdout()->terminal && !cmd_is_served()))
         cmd_hint_at_times(db, q, false);
 }
 

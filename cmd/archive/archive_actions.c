@@ -107,8 +107,11 @@ static int take_events(esdb *db, esdb_archive_cursor *c, const struct cmd_archiv
                 cmd_progress_end(&progress);
             cmd_print_event(cmd_stdout(), &e);
         }
-        if (rc == 0 && (*count)++ == 0)
+        if (rc == 0 && (*count)++ == 0) {
             cmd_note_first_event(&e);
+            if (!r->count_only && !cmd_stdout()->terminal && !cmd_is_served()) /* head may not read to the end */
+                cmd_hint_at_times(db, &r->q, false);
+        }
         if (rc < 0) {
             cmd_progress_end(&progress);
             cmd_print_flush(cmd_stdout());

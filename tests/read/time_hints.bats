@@ -110,6 +110,13 @@ EOF
     assert_equal "$(grep -n hint: paged | cut -d: -f1)" 1
 }
 
+@test "the hint is given although head ends the command early" {
+    yes "$(ago '30 days' '%F %T') status installed" | head -n 6000 | esdb-append -q --lines -t Line text
+    one_hint 'add --log-time .data' bash -c 'esdb-read text --since -1d | head -n 1'
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot text
+    one_hint 'add --log-time .data' bash -c 'esdb-archive read text --since -1d | head -n 1'
+}
+
 @test "there is no hint without a use of time, for a log that is imported as it is written, or for times that were mapped" {
     export TZ=UTC
     printf '{"time":"%s"}\n' "$(ago '30 days')" | esdb-append -q -S mapped --create -t Line --map time=.time web
