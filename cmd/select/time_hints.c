@@ -18,6 +18,7 @@
 #include "libcore/ops/reader_checks.h"
 
 #define EVENTS_MAX 20000 /* that the search for the first event looks at */
+#define BANNER_LINES_MAX 10
 
 /* How a command uses time. */
 struct use {
@@ -71,27 +72,35 @@ static bool reads_archives(void) {
 
 /* ---- the events ---- */
 
+/* A log may begin with an empty line or a banner. */
+static bool may_be_banner(const struct esdb_event *e, const struct cmd_own_time *own) {
+    return own->kind == CMD_NO_OWN_TIME && fmt_text_begins(e->data, "\"");
+}
+
 void cmd_note_first_event(const struct esdb_event *e) {
     if (!es_is_watched())
         return;
     first = cmd_find_own_time(e);
-    has_first = true;
+    has_first = !may_be_banner(e, &first);
 }
 
-/* Examines the oldest event of the query, and gives no warnings. Returns ESDB_END if there is none. */
-static int sample(esdb *db, struct esdb_query q, struct cmd_own_time *out) {
+/* Examines the oldest event of the query, after at most so many lines of a banner, and gives no warnings. Returns ESDB_END if there is none. */
+static int sample(esdb *db, struct esdb_query q, unsigned banner_lines, struct cmd_own_time *out) {
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
     esdb_cursor *cursor = NULL;
     struct esdb_event e;
 
     q.flags &= ~(unsigned)ESDB_REVERSE;
-    q.limit = 1;
+    q.limit = banner_lines + 1;
     q.step_max = EVENTS_MAX;
 
     int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
 
-    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0)
-        *out = cmd_find_own_time(&e);
+    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0) {
+        do
+            *out = cmd_find_own_time(&e);
+        while (may_be_banner(&e, out) && esdb_cursor_next(cursor, &e, NULL) == 0);
+    }
     esdb_cursor_close(cursor);
     es_audience_swap(user);
     return rc;
@@ -102,11 +111,12 @@ static struct cmd_own_time own_time_of_first(esdb *db, const struct esdb_query *
     struct cmd_own_time own = first;
     struct esdb_query later = *q;
 
-    if (has_first || (!u->is_empty && sample(db, *q, &own) != ESDB_END) || u->end_us == UINT64_MAX)
+    if (has_first || (!u->is_empty && sample(db, *q, BANNER_LINES_MAX, &own) != ESDB_END) || u->end_us == UINT64_MAX)
         return own;
     later.since_us = u->end_us;
     later.until_us = later.as_of = UINT64_MAX;
-    if (sample(db, later, &own) == 0 && (own.kind != CMD_OWN_TIME_IS_OLD || own.logged_us > u->end_us))
+    if (sample(db, later, BANNER_LINES_MAX, &own) == 0 &&
+        (own.kind != CMD_OWN_TIME_IS_OLD || own.logged_us > u->end_us))
         own.kind = CMD_NO_OWN_TIME;
     return own;
 }
@@ -118,7 +128,7 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
 
     esdb_query_init(&all);
     all.flags |= ESDB_ALL;
-    return sample(db, all, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
+    return sample(db, all, 0, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
            !es_has_removed_until(db, epoch_us + CMD_DAY_US);
 }
 
@@ -169,8 +179,8 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct 
         const uint64_t days = (own.appended_us - own.logged_us) / CMD_DAY_US;
 
         snprintf(reason, sizeof reason,
-                 "times are those of the append, but the first event holds a time %" PRIu64 " day%s earlier", days,
-                 days == 1 ? "" : "s");
+                 "times are those of the append, but one of the first events holds a time %" PRIu64 " day%s earlier",
+                 days, days == 1 ? "" : "s");
     } else {
         return;
     }

@@ -97,6 +97,12 @@ EOF
     one_hint '.data.date, but that has only days, so each event counts as the midnight that begins its day' esdb-read table --since -1d
 }
 
+@test "an empty line or a banner at the beginning of a log does not prevent the hint" {
+    printf '%s\n' '' '=== History ===' "Start-Date: $(ago '30 days' '%F  %T')" | esdb-append -q --lines -t Line text
+    one_hint 'add --log-time .data' esdb-read text --count-by day
+    one_hint 'add --log-time .data' esdb-read text --until -5d
+}
+
 @test "an id, a size, a phone number or a birthday gets no hint" {
     esdb-append -q --json -t Made member <<<'{"id":1234567890,"size":1073741824,"phone":"1234567890 home","birthday":"1985-04-12"}'
     esdb-append -q --json -t Made whole <<<1234567890
