@@ -164,17 +164,20 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
         es_ingest_refuse(&f->ingest, text);
 }
 
-/* A time that a map takes from the input can stay in the data instead. */
+/* A time that a map takes from the input can stay in the data instead. There is no advice if the data is only a part of the
+ * input, or for a template, which may join members or add a zone. */
 static void advise_log_time(const struct esdb_import_options *o, char *out, size_t room) {
     const struct esdb_text map = es_mapping_of(o, FMT_KEY_EPOCH_US);
-    char path[64] = "PATH";
+    const bool needs_json =
+        o->form == ESDB_IMPORT_JSON && o->map_count == 1; /* without a map, the input must be events */
+    char path[64];
 
     *out = '\0';
-    if (!map.at)
+    if (!es_mapping_is_path(map) || es_mapping_gives(o, FMT_KEY_DATA) || FMT_LEN(".data") + map.len >= sizeof path)
         return;
-    if (es_mapping_is_path(map) && FMT_LEN(".data") + map.len < sizeof path)
-        snprintf(path, sizeof path, ".data%.*s", (int)map.len, map.at);
-    snprintf(out, room, "; or do not map the time, and read with --log-time %s", ES_SHELL_WORD(path));
+    snprintf(path, sizeof path, ".data%.*s", (int)map.len, map.at);
+    snprintf(out, room, "; or %s, and read with --log-time %s",
+             needs_json ? "use --json instead of --map" : "do not map the time", ES_SHELL_WORD(path));
 }
 
 /* Checks that preserved times do not decrease. The append checks this, too, but does not know the line. If events may

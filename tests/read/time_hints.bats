@@ -161,3 +161,16 @@ EOF
     esdb-append -q --csv -t Row orders <orders.csv
     assert_equal "$(esdb-read orders --count-by year "${advice[@]}")" '{"year":"2024","count":1}'
 }
+
+@test "a refused import advises --log-time only if that can read the time, and names --json if that is needed" {
+    esdb-append -q -t Started --no-data other
+    echo '{"time":"2024-03-05T10:00:00Z","local":"2024-03-05T10:00:00","payload":{"n":1}}' >in
+    run -3 esdb-append -t Line --map 'time={.local}Z' log <in
+    refute_output --partial log-time
+    run -3 esdb-append -t Line --map time=.time --map data=.payload log <in
+    refute_output --partial log-time
+    run -3 esdb-append -t Line --map time=.time log <in
+    assert_output --partial 'use --json instead of --map, and read with --log-time .data.time'
+    esdb-append -q -t Line --json log <in
+    assert_equal "$(esdb-read log --count-by year --log-time .data.time)" '{"year":"2024","count":1}'
+}
