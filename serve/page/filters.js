@@ -5,9 +5,9 @@ import {TIME_EXAMPLE, isRelative, parseTime, shortText, utcText} from './times.j
 
 // name: [label, placeholder]. One without a placeholder has no field.
 const FILTERS = {
-  search: ['Search in the data', 'text, or .data.total > 100'], stream: ['Stream', 'order-*'], category: ['Category'],
+  search: ['Search in the data', 'text, or .data.n > 9'], stream: ['Stream', 'order-*'], category: ['Category'],
   type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', '-7d, or a time'], before: ['Before', TIME_EXAMPLE],
-  'log-time': ['Log time', '.data, or .data.time'], value: ['Value'],
+  'log-time': ['Log time', '.data.time'], value: ['Value'],
 };
 const SEARCH_MAX = 500; // characters; the request contains them up to three times
 

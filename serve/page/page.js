@@ -10,7 +10,7 @@ import {eventsView, streamView} from './view_events.js';
 import {chooseStoreView, storeView} from './view_store.js';
 import {streamsView} from './view_streams.js';
 import {subscriptionView, subscriptionsView} from './view_subscriptions.js';
-import {newWarningList} from './warnings.js';
+import {newWarningList, withNameOfField} from './warnings.js';
 
 // name: [view, its tab]
 const VIEWS = new Map(Object.entries({
@@ -49,7 +49,7 @@ function useToken(text) {
 
 reports.addEventListener('recovered', () => { $('#problem').hidden = true; });
 reports.addEventListener('problem', ({detail: {problem, retries}}) => {
-  fill($('#problem'), problem.message, retries && '. Trying again…');
+  fill($('#problem'), withNameOfField(problem.message), retries && '. Trying again…');
   $('#problem').hidden = false;
   if (problem.status === 401) askForToken(`The server says: ${problem.message}`);
 });

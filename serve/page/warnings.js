@@ -17,10 +17,12 @@ export function newWarningList() {
   return list;
 }
 
+export const withNameOfField = text => text.replace(/^-*log-time: /, 'Log time: ');
+
 // The page has a field in place of the server's parameter. Other options for logged times exist only in the tools.
 function inWordsOfPage(text) {
   const advice = text.match(LOG_TIME_ADVICE);
-  if (!advice) return [text.replace(/^--log-time: /, 'Log time: '), /--log-time-/.test(text) && ' These are options of esdb-read.'];
+  if (!advice) return [withNameOfField(text), /--log-time-/.test(text) && ' These are options of esdb-read.'];
   const paths = new URLSearchParams(advice[1]).getAll('log-time').join(', ');
   return [text.slice(0, advice.index).replace(/^until /, 'the end of the range '), 'set Log time to ',
     addressWith ? el('a', {href: addressWith({'log-time': paths})}, paths) : paths, text.slice(advice.index + advice[0].length)];

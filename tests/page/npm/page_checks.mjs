@@ -540,6 +540,9 @@ test('the hint about an imported log sets Log time, which the list, the chart, r
   assert.deepEqual(await page.texts('main img'), []);
   await page.enter('[name=log-time]', '.data.absent');
   await page.shows(`${WARNINGS}, .empty`, /^Warning: Log time: left out .*\nNo events match\.$/);
+  await page.enter('[name=log-time]', 'absent');
+  await page.shows('#problem', /^Log time: the path/);
+  await page.shoot('bad-log-time');
 });
 
 test('archives are read only on request, and then for the list, the counts, an event and the download', async t => {
