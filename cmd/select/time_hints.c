@@ -170,7 +170,9 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct 
     const struct cmd_own_time own = own_time_of_first(db, q, u);
     const bool is_old = own.kind == CMD_OWN_TIME_IS_OLD;
     struct es_buffer option = {0};
-    const char *remark = "";
+    const char *caveat = is_old && own.is_date_alone
+                             ? "; the following path has only days, so each event would count as 00:00 of its day"
+                             : "";
     char reason[120];
 
     if (own.kind != CMD_OWN_TIME_IS_NEAR && u->bound && !reads_archives() && is_before_first_event(db, u->bound_us)) {
@@ -184,13 +186,9 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct 
     } else {
         return;
     }
-    if (!is_old)
-        remark = ", or a path such as .data.time";
-    else if (own.is_date_alone)
-        remark = ", but that has only days, so each event counts as the midnight that begins its day";
     add_option(&option, is_old ? own.path : ".data");
-    es_hint("%s; for the time in the log itself, %s %.*s%s", reason, ES_ADVICE(u->remedy), (int)option.len,
-            cmd_buffer_text(&option).at, remark);
+    es_hint("%s%s; for the time in the log itself, %s %.*s%s", reason, caveat, ES_ADVICE(u->remedy), (int)option.len,
+            cmd_buffer_text(&option).at, is_old ? "" : ", or a path such as .data.time");
     es_buffer_release(&option);
 }
 

@@ -94,7 +94,8 @@ one_hint() {
 .data.__REALTIME_TIMESTAMP {"id":1234567890,"__REALTIME_TIMESTAMP":"$(ago '10 days' %s)000000"}
 EOF
     printf '%s\n' date,time "$(ago '10 days' %F,%T)" | esdb-append -q --csv -t Row table
-    one_hint '.data.date, but that has only days, so each event counts as the midnight that begins its day' esdb-read table --since -1d
+    one_hint 'only days, so each event would count as 00:00 of its day; for the time in the log itself, add --log-time .data.date' \
+        esdb-read table --since -1d
 }
 
 @test "an empty line or a banner at the beginning of a log does not prevent the hint" {
