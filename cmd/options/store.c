@@ -10,6 +10,7 @@
 #include "cmd/process/full_disk.h"
 #include "cmd/process/served.h"
 #include "libcore/ops/own_node.h"
+#include "libcore/os/sanitizers.h"
 
 static const char *store_option;
 static const esdb *opened;
@@ -151,7 +152,7 @@ const esdb *cmd_opened_store(void) {
 }
 
 void cmd_leave_store(esdb *db) {
-#ifdef __SANITIZE_ADDRESS__
+#if ES_ADDRESS_SANITIZER
     esdb_close(db);
 #else
     (void)db;

@@ -14,6 +14,7 @@
 #include "cmd/process/write_behind.h"
 #include "format/text/utf8.h"
 #include "libcore/base/advice.h"
+#include "libcore/os/sanitizers.h"
 #include "serve/wire/run_protocol.h"
 
 /* ---- the process ---- */
@@ -229,7 +230,7 @@ void cmd_usage_error(const char *format, ...) {
         cmd_message("%s", usage_notes);
     if (!cmd_client_variable("ROUTE")) /* the client of a route has no command line */
         cmd_message("try '%s --help'", cmd_tool_name());
-#ifdef __SANITIZE_ADDRESS__ /* callers free nothing before this exit, which is not a leak */
+#if ES_ADDRESS_SANITIZER /* callers free nothing before this exit, which is not a leak */
     fflush(NULL);
     _exit(is_plugin ? PLUGIN_UNKNOWN : ES_EXIT_USAGE);
 #else

@@ -11,8 +11,9 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/sanitizers.h"
 
-#ifdef __SANITIZE_ADDRESS__
+#if ES_ADDRESS_SANITIZER
 #include <sanitizer/asan_interface.h>
 #endif
 
@@ -43,7 +44,7 @@ struct es_table_blocks {
 
 /* Any request may evict the previous block, but few do. So AddressSanitizer is told to report every use of an earlier one. */
 static unsigned char *use_slot(struct es_block_cache *c, unsigned slot) {
-#ifdef __SANITIZE_ADDRESS__
+#if ES_ADDRESS_SANITIZER
     ASAN_POISON_MEMORY_REGION(c->block, sizeof c->block);
     ASAN_UNPOISON_MEMORY_REGION(c->block[slot], FMT_BLOCK_SIZE);
 #endif

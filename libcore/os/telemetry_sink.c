@@ -17,6 +17,7 @@
 #include "libcore/os/c_locale.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
+#include "libcore/os/sanitizers.h"
 
 #define DIRECT_LINES 16u
 #define TICK_MS 50u
@@ -217,7 +218,7 @@ static void flush(struct channel *c) {
 /* The kernel counts references in every call with a descriptor once threads share the table of descriptors, which would
  * slow down the whole program. So a timer that can open the file itself takes an empty table. */
 static bool leave_descriptors(void) {
-#ifdef __SANITIZE_THREAD__ /* it assumes that all threads have the same table */
+#if ES_THREAD_SANITIZER /* it assumes that all threads have the same table */
     return false;
 #else
     return is_to_file(&out.channel) && access(out.path, W_OK) == 0 && close_range(0, ~0u, CLOSE_RANGE_UNSHARE) == 0;

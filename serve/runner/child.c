@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "libcore/os/sanitizers.h"
 #include "libcore/os/spawn.h"
 #include "serve/auth/sources.h"
 #include "serve/http/server.h"
@@ -122,7 +123,7 @@ static int spawn(struct http_child *c, const int fds[4]) {
     if (rc != 0)
         return rc;
     c->pid = pid;
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) /* they reserve terabytes */
+#if !ES_ADDRESS_SANITIZER && !ES_THREAD_SANITIZER /* they reserve terabytes */
     prlimit(pid, RLIMIT_DATA, &(struct rlimit){MEMORY_MAX, MEMORY_MAX}, NULL);
 #endif
     return 0;

@@ -2,7 +2,9 @@
 #ifndef TEST_LIBJQ_LEAKS_H
 #define TEST_LIBJQ_LEAKS_H
 
-#ifdef __SANITIZE_ADDRESS__
+#include "libcore/os/sanitizers.h"
+
+#if ES_ADDRESS_SANITIZER
 __attribute__((visibility("default"))) const char *__lsan_default_suppressions(void); /* called by LeakSanitizer */
 
 const char *__lsan_default_suppressions(void) {

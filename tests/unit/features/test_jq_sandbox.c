@@ -17,10 +17,11 @@
 #include <unistd.h>
 
 #include "cmd/helpers/sandbox.h"
+#include "libcore/os/sanitizers.h"
 /* The helpers' own objects are built without sanitizers; this program has its own copy. */
 #include "cmd/helpers/sandbox.c"
 
-#if defined(__SANITIZE_ADDRESS__)
+#if ES_ADDRESS_SANITIZER
 #define MEMORY 0 /* its shadow is larger than any limit */
 #else
 #define MEMORY ((uint64_t)256 << 20)
@@ -219,7 +220,7 @@ static void landlock_alone_refuses_files(void **state) {
     assert_int_equal(status, 0);
 }
 
-#if !defined(__SANITIZE_ADDRESS__)
+#if !ES_ADDRESS_SANITIZER
 static long abort_works(void) {
     abort();
 }
@@ -309,7 +310,7 @@ int main(void) {
         cmocka_unit_test(it_can_still_work),
         cmocka_unit_test(the_environment_is_empty),
         cmocka_unit_test(landlock_alone_refuses_files),
-#if !defined(__SANITIZE_ADDRESS__) /* whose abort() does more */
+#if !ES_ADDRESS_SANITIZER /* whose abort() does more */
         cmocka_unit_test(aborting_is_seen_as_that),
 #endif
     };
