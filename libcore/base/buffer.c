@@ -8,8 +8,12 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define LARGE (4u << 20) /* from here on, unused room costs more than growing often */
+/* Many buffers never hold more, and a server has several for each idle follower. */
+#define FIRST_ROOM ES_SIZE(120u, ES_TINY_BUFFERS, 1u)
+/* From here on, unused room costs more than growing often. */
+#define LARGE ES_SIZE(4u << 20, ES_TINY_BUFFERS, 4u)
 
 static int fail(struct es_buffer *b) {
     b->failed = true;
@@ -17,7 +21,7 @@ static int fail(struct es_buffer *b) {
 }
 
 int es_buffer_grow(struct es_buffer *b, size_t more) {
-    size_t room = b->room ? b->room : 120; /* many never hold more, and a server has several for each idle follower */
+    size_t room = b->room ? b->room : FIRST_ROOM;
     while (room - b->len < more) {
         if (room > SIZE_MAX / 2)
             return fail(b);

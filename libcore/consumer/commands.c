@@ -6,6 +6,7 @@
 
 #include "libcore/consumer/command_worker.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 
 enum {
     LOOK_AHEAD = 64, /* events per worker that may wait for earlier ones of their streams */
@@ -28,7 +29,7 @@ uint64_t es_command_in_flight(const struct es_command_options *o, uint64_t max_q
     uint64_t at_work = (uint64_t)most_at_once(o) * o->workers, useful = 2 * at_work;
 
     if (o->mode == ES_COMMAND_EVENT)
-        useful = es_command_lanes(o) > 1 ? LOOK_AHEAD * at_work : at_work;
+        useful = es_command_lanes(o) > 1 ? ES_SIZE(LOOK_AHEAD, ES_TINY_IN_FLIGHT, 2) * at_work : at_work;
     if (max_queue == 0 || max_queue >= useful)
         return useful;
     return max_queue > at_work ? max_queue : at_work;

@@ -15,11 +15,14 @@
 #include "libcore/base/warning.h"
 #include "libcore/consumer/delivery.h"
 #include "libcore/consumer/replay.h"
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/subscription/lease.h"
 #include "libcore/subscription/recorded_answers.h"
 
-#define ES_CONSUMER_BUSY_MS 100    /* interval for scanning new events while none are taken from the queue */
-#define ES_CONSUMER_STEP_MAX 10000 /* events that are passed before the checkpoint is updated */
+#define ES_CONSUMER_BUSY_MS 100 /* interval for scanning new events while none are taken from the queue */
+
+/* So many events are passed before the checkpoint is updated. */
+#define ES_CONSUMER_STEP_MAX ES_SIZE(10000, ES_TINY_CONSUMER_STEPS, 2)
 
 #define ES_UNSELECTED 3 /* a result of es_consumer_next() */
 

@@ -16,10 +16,11 @@
 #include "libcore/base/error.h"
 #include "libcore/consumer/consumer.h"
 #include "libcore/observe/spans.h"
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/subscription/subscription.h"
 
-#define DROPPED_MAX 10000 /* positions recorded by one event */
-#define STEP_MAX 10000    /* events that the scout examines in one call */
+#define DROPPED_MAX 10000                               /* positions recorded by one event */
+#define STEP_MAX ES_SIZE(10000, ES_TINY_QUEUE_STEPS, 2) /* events that the scout examines in one call */
 
 struct dropped {
     uint64_t position;

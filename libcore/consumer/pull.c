@@ -5,10 +5,12 @@
 
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/query/cursor.h"
 #include "libcore/subscription/parked.h"
 
-enum { AHEAD_MAX = 1000 /* events in flight that wait because other clients hold events of their streams */ };
+/* So many events in flight may wait because other clients hold events of their streams. */
+#define AHEAD_MAX ES_SIZE(1000, ES_TINY_IN_FLIGHT, 2)
 
 /* An event that kills its worker takes along all that the worker holds, so these get their further attempts apart. Not at
  * once, or a large take would be handed out one by one whenever a host is switched off. */

@@ -3,13 +3,13 @@
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/query/hidden.h"
 
-enum {
-    SPAN = 4096, /* positions for one cursor */
-    FRESH_MS =
-        2 /* while others may delete, it serves this long. A running cursor notices erasures at once, deletions not */
-};
+#define SPAN ES_SIZE(4096, ES_TINY_REREADS, 2) /* positions for one cursor */
+
+/* While others may delete, a cursor serves this long. A running one notices erasures at once, deletions not. */
+#define FRESH_MS 2
 
 /* Leaves the first event at or after the position in r->found. */
 static int advance(struct es_rereader *r, uint64_t position) {

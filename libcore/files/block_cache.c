@@ -12,13 +12,16 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/os/sanitizers.h"
+#include "libcore/os/tiny_sizes.h"
 
 #if ES_ADDRESS_SANITIZER
 #include <sanitizer/asan_interface.h>
 #endif
 
-#define SLOTS 4u       /* a look-up holds at most one block; every process must fault in the page of each slot */
-#define READS_MAX 512u /* per table, which is then mapped: a page fault at a random place costs two reads of a block */
+#define SLOTS 4u /* a look-up holds at most one block; every process must fault in the page of each slot */
+
+/* After so many reads a table is mapped: a page fault at a random place costs two reads of a block. */
+#define READS_MAX ES_SIZE(512u, ES_TINY_TABLE_READS, 12u)
 
 struct es_block_cache {
     unsigned files; /* currently open */
@@ -65,7 +68,7 @@ static const unsigned char *fetch(struct es_table_blocks *b, uint32_t number) {
         return NULL;
     c->tag[slot].file = b->file;
     c->tag[slot].number = number;
-    c->next = (slot + 1) % SLOTS;
+    c->next = (slot + 1) % ES_SIZE(SLOTS, ES_TINY_BLOCK_CACHE, 1u);
     return block;
 }
 

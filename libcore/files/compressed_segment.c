@@ -10,14 +10,21 @@
 #include "libcore/base/error.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/sparse_memory.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define KEPT_BYTES (16u << 20)   /* of decompressed blocks stay in memory, in addition to the largest request */
-#define EVICT_BYTES (512u << 10) /* of adjacent blocks are evicted together, which saves system calls */
-#define SLOTS 8u                 /* blocks cached for reading single events */
-#define GONE 512u                /* evicted blocks that are remembered */
-#define AGAIN_MAX 16u            /* evicted blocks that were requested again: with so many, there are too few slots */
-#define SPARE 1024u              /* extra queue entries, so that several contents do not evict each other's blocks */
-#define FORGET_BYTES (16u << 20) /* released at a time when walking through a file */
+#define SLOTS 8u  /* blocks cached for reading single events */
+#define GONE 512u /* evicted blocks that are remembered */
+
+/* So many bytes of decompressed blocks stay in memory, in addition to the largest request. */
+#define KEPT_BYTES ES_SIZE(16u << 20, ES_TINY_DECOMPRESSED, 0u)
+/* So many bytes of adjacent blocks are evicted together, which saves system calls. */
+#define EVICT_BYTES ES_SIZE(512u << 10, ES_TINY_DECOMPRESSED, 0u)
+/* If so many evicted blocks were requested again, there are too few slots. */
+#define AGAIN_MAX ES_SIZE(16u, ES_TINY_COMPRESSED_SLOTS, 2u)
+/* Extra queue entries, so that several contents do not evict each other's blocks. */
+#define SPARE ES_SIZE(1024u, ES_TINY_DECOMPRESSED, 1u)
+/* So many bytes are released at a time when walking through a file. */
+#define FORGET_BYTES ES_SIZE(16u << 20, ES_TINY_DECOMPRESSED, 4096u)
 
 /* ---- the file ---- */
 
@@ -274,7 +281,7 @@ static uint64_t key_of(uint64_t id, uint32_t block) {
 /* Empties the least recently used slot and makes room for a block in it. Returns NULL if out of memory. */
 static struct slot *free_slot(struct es_block_memory *m, size_t room) {
     struct slot *s = &m->slot[0];
-    for (size_t i = 1; i < SLOTS; i++)
+    for (size_t i = 1; i < ES_SIZE(SLOTS, ES_TINY_COMPRESSED_SLOTS, 1u); i++)
         if (m->slot[i].used < s->used)
             s = &m->slot[i];
     if (s->id) {

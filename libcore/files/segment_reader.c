@@ -6,11 +6,14 @@
 #include "format/limits.h"
 #include "libcore/files/segment.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define STEP_MIN (16u << 10) /* doubles with each read: reading only a few events uses little memory */
-#define STEP_MAX (256u << 10)
-#define ROOM_MIN (1u << 20)
-#define KEPT (4u << 20) /* memory beyond this, used by a larger frame, is returned to the system */
+/* The step doubles with each read, so reading only a few events uses little memory. */
+#define STEP_MIN ES_SIZE(16u << 10, ES_TINY_SEGMENT_READER, 128u)
+#define STEP_MAX ES_SIZE(256u << 10, ES_TINY_SEGMENT_READER, 4096u)
+#define ROOM_MIN ES_SIZE(1u << 20, ES_TINY_SEGMENT_READER, 8192u)
+/* Memory beyond this, used by a larger frame, is returned to the system. */
+#define KEPT ES_SIZE(4u << 20, ES_TINY_SEGMENT_READER, 4096u)
 
 /* ROOM_MIN bytes of address space that were never written. A cursor at the end of the log often reads nothing, and mapping
  * and unmapping for each would make the threads of a server wait for one another. */

@@ -2,9 +2,10 @@
 #include "libcore/filter/event_copy.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define SIZE_FIRST 8u
-#define SIZE_MAX_EVENTS 4096u
+#define SIZE_FIRST ES_SIZE(8u, ES_TINY_JQ_BATCHES, 1u)
+#define SIZE_MAX_EVENTS ES_SIZE(4096u, ES_TINY_JQ_BATCHES, 2u)
 #define BYTES_MAX (1u << 20) /* size of the waiting events if few of them need jq */
 
 void es_select_init(struct es_select *s, const struct es_filter *f) {

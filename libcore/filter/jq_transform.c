@@ -13,10 +13,13 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/predicate.h"
 #include "libcore/filter/syntax/named_field.h"
+#include "libcore/os/tiny_sizes.h"
 
 #define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
 #define ROOM_MAX (64u << 20) /* larger outputs are left to libjq, which has its own limit */
-#define WAITING_MAX 4096     /* entries in a batch, most of which may only wait for an earlier one */
+
+/* The entries in a batch, most of which may only wait for an earlier one. */
+#define WAITING_MAX ES_SIZE(4096, ES_TINY_JQ_BATCHES, 2)
 #define NOTES_MAX (1u << 20) /* bytes of their output */
 
 struct esdb_jq {

@@ -8,12 +8,15 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/os/replace.h"
+#include "libcore/os/tiny_sizes.h"
 
 #define CALLS_OF_EVENT 16u        /* approximate number of system calls per added event */
 #define CALLS_OF_PAGE 16u         /* the first store into a page costs at most as much as this number of calls */
-#define CALLS_OF_MAPPING 256u     /* a reader considers a mapping after each so many calls */
 #define TORN_MAX 100              /* attempts to read a word that another process is just writing */
 #define BUCKETS_PAGED (32u << 20) /* bytes; more must fit in memory, or filling them at random would not end */
+
+/* A reader considers a mapping after each so many calls. */
+#define CALLS_OF_MAPPING ES_SIZE(256u, ES_TINY_LIVE_READS, 2u)
 
 /* ---- bytes ---- */
 

@@ -1,8 +1,12 @@
 #include "libcore/index/point_read.h"
 
-#define WINDOW 4096u   /* contains most events, and some neighbours of a small one */
-#define LONE 1024u     /* contains most events without neighbours: less to copy */
-#define READS_MAX 256u /* per segment, or one per 16 KiB of it if that is more; then it is mapped */
+#include "libcore/os/tiny_sizes.h"
+
+#define WINDOW ES_SIZE(4096u, ES_TINY_WINDOW, 256u) /* contains most events, and some neighbours of a small one */
+#define LONE ES_SIZE(1024u, ES_TINY_WINDOW, 64u)    /* contains most events without neighbours: less to copy */
+
+/* A segment is mapped after so many reads, or after one per 16 KiB of it if that is more. */
+#define READS_MAX ES_SIZE(256u, ES_TINY_POINT_READS, 3u)
 
 void es_window_release(struct es_window *w) {
     es_buffer_release(&w->bytes);

@@ -13,9 +13,10 @@
 #include "libcore/index/seal.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define KEPT_OPEN 64u           /* segments, for the next look-up */
-#define KEPT_MAPPED (16u << 20) /* larger mappings would add up to the size of the store */
+#define KEPT_OPEN ES_SIZE(64u, ES_TINY_DESCRIPTORS, 1u) /* segments, for the next look-up */
+#define KEPT_MAPPED (16u << 20)                         /* larger mappings would add up to the size of the store */
 
 /* Returns whether there is no frame from that offset on. */
 static bool ends_at(esdb *db, struct es_segment *s, uint64_t offset) {

@@ -12,6 +12,7 @@
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 
 /* ---- one stream ---- */
 
@@ -284,7 +285,8 @@ int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t co
     return es_tombstones_open(db, end_position, out, err);
 }
 
-#define RECENT_SEGMENTS_MAX 16 /* so many are searched one by one; for more, the directory is faster */
+/* So many segments are searched one by one. For more, the directory is faster. */
+#define RECENT_SEGMENTS_MAX ES_SIZE(16, ES_TINY_TOMBSTONES, 1)
 
 /* A tombstone is in the frame of the events that it hides, or in a later one. So segments before `from` need no search. */
 static int gather_from(struct es_tombstones *l, esdb *db, const struct es_horizon *vis, struct esdb_text wanted,

@@ -10,6 +10,7 @@
 
 #include "libcore/os/c_locale.h"
 #include "libcore/os/pressure_files.h"
+#include "libcore/os/tiny_sizes.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define PAGE 4096u
@@ -69,10 +70,13 @@ void esdb_prefer_descriptors(void) {
     many_descriptors = true;
 }
 
+#define ALWAYS_KEPT 2u
+#define USUALLY_KEPT ES_SIZE(100u, ES_TINY_DESCRIPTORS, 2u)
+#define FEW_OPEN 256
+
 /* open() returns the lowest free descriptor, so at least fd others are open. They may belong to many handles, which together must
  * leave most descriptors to the program. */
 bool es_keeps_descriptor(int fd, unsigned kept) {
-    enum { ALWAYS_KEPT = 2, USUALLY_KEPT = 100, FEW_OPEN = 256 };
     struct rlimit files;
     if (kept < ALWAYS_KEPT || (kept < USUALLY_KEPT && fd < FEW_OPEN))
         return true;

@@ -9,10 +9,15 @@
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define USUAL (512u << 10)       /* small frames are gathered up to this size, which stays in the processor's cache */
-#define LARGEST (4u << 20)       /* larger frames are left to the scan, so that memory does not grow with them */
-#define SUMMARY_MAX (128u << 10) /* bytes that a summary may add to a chunk */
+/* Small frames are gathered up to this size, which stays in the processor's cache. */
+#define USUAL ES_SIZE(512u << 10, ES_TINY_READ_AHEAD, 2048u)
+/* Larger frames are left to the scan, so that memory does not grow with them. */
+#define LARGEST ES_SIZE(4u << 20, ES_TINY_CHUNKS, 16384u)
+/* A summary may add so many bytes to a chunk. */
+#define SUMMARY_MAX ES_SIZE(128u << 10, ES_TINY_CHUNKS, 64u)
+
 #define PAGE 4096u
 #define PAGE_MAX (64u << 10)  /* a multiple of the size of a page on every system */
 #define MAPPED_MAX (4 * PAGE) /* for longer runs of events, a copy is worth its system call */

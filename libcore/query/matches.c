@@ -7,18 +7,22 @@
 #include "libcore/index/live.h"
 #include "libcore/index/sealed_index.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/tiny_sizes.h"
 
 /* A walk has threads, and reads large pieces. It wins against more than these shares of what it would read. */
-#define EVENT_SHARE 16
-#define PAGE_SHARE 4
-#define BLOCK_SHARE 2
+#define EVENT_SHARE ES_SIZE(16, ES_TINY_PATTERN_COSTS, 1)
+#define PAGE_SHARE ES_SIZE(4, ES_TINY_PATTERN_COSTS, 1)
+#define BLOCK_SHARE ES_SIZE(2, ES_TINY_PATTERN_COSTS, 1)
 #define SAMPLE_SHARE 8 /* less than this share of a range says too little about the sizes of its events */
 
 #define PAGE 4096u
 #define ANNOUNCED_MAX 16u /* events that the kernel is asked to read ahead */
-#define RANGE_MIN 64u     /* events; fewer are walked before an index is open */
-#define FIRST_EFFORT 1024 /* names and postings that may be looked at before the scan has passed any event */
 #define PLACES_MAX (256u << 10)
+
+/* Fewer events are walked before an index is open. */
+#define RANGE_MIN ES_SIZE(64u, ES_TINY_PATTERN_COSTS, 1u)
+/* So many names and postings may be looked at before the scan has passed any event. */
+#define FIRST_EFFORT ES_SIZE(1024, ES_TINY_PATTERN_STEPS, 8)
 
 static bool wants(const struct es_matches *m, struct esdb_text stream) {
     return es_stream_filter_wants(m->streams, stream) ||
@@ -194,7 +198,7 @@ static bool next_sealed(struct es_matches *m, struct fmt_event *out) {
 /* ---- the live index: it has no names, but each entry links to the previous one of its stream. So one event of a stream is read,
  * and if that stream is not wanted, the links exclude its other events ---- */
 
-#define ENTRIES_MIN 128u
+#define ENTRIES_MIN ES_SIZE(128u, ES_TINY_PATTERN_STEPS, 1u)
 #define ENTRIES_MAX 2048u
 
 struct es_live_walk {

@@ -7,16 +7,24 @@
 #include "format/system_streams.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/memory_budget.h"
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/query/key_scan.h"
 
-#define PIECE 1024u         /* places fetched at a time */
-#define KEPT8 (2u << 20)    /* 16 MiB of a mapped segment may stay in memory behind a reader */
-#define SMALL8 (128u << 10) /* so little of it is left alone: forgetting takes time too */
-#define SHORT_READ 256u     /* so many events map little, however far apart; a server will be asked for them again */
-#define FIRST_INDEX 1u      /* generation of the one that was opened, which is what the directory read */
-#define FAULT8 (8u << 10)   /* what one page fault maps */
-#define FEW 64u             /* events cost about as much as a look-up of a key */
-#define KEY_COST 8u         /* a search in the stream's index and a lone read, where threads would read in sequence */
+#define FIRST_INDEX 1u    /* generation of the one that was opened, which is what the directory read */
+#define FAULT8 (8u << 10) /* what one page fault maps */
+
+/* So many places are fetched at a time. */
+#define PIECE ES_SIZE(1024u, ES_TINY_MERGE_PIECES, 2u)
+/* 16 MiB of a mapped segment may stay in memory behind a reader. */
+#define KEPT8 ES_SIZE(2u << 20, ES_TINY_MERGE_PIECES, 64u)
+/* So little of it is left alone, because forgetting takes time too. */
+#define SMALL8 ES_SIZE(128u << 10, ES_TINY_MERGE_PIECES, 8u)
+/* So many events map little, however far apart they are, and a server will be asked for them again. */
+#define SHORT_READ ES_SIZE(256u, ES_TINY_MERGE_PIECES, 2u)
+/* So many events cost about as much as a look-up of a key. */
+#define FEW ES_SIZE(64u, ES_TINY_KEY_COSTS, 2u)
+/* The cost of a search in the stream's index and a lone read, where threads would read in sequence. */
+#define KEY_COST ES_SIZE(8u, ES_TINY_KEY_COSTS, 1u)
 
 /* ---- one stream ---- */
 

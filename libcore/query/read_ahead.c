@@ -5,9 +5,10 @@
 
 #include "libcore/os/read_budget.h"
 #include "libcore/os/thread.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define REST_MIN (32u << 10) /* of a segment */
-#define CHUNKS_MIN 2u        /* one for the scan and one for a thread, however large they are */
+#define REST_MIN ES_SIZE(32u << 10, ES_TINY_READ_AHEAD, 128u) /* of a segment */
+#define CHUNKS_MIN 2u /* one for the scan and one for a thread, however large they are */
 #define SLOTS_EACH 3u
 
 struct worker {

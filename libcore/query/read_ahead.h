@@ -3,9 +3,11 @@
 #ifndef ES_QUERY_READ_AHEAD_H
 #define ES_QUERY_READ_AHEAD_H
 
+#include "libcore/os/tiny_sizes.h"
 #include "libcore/query/chunk.h"
 
-#define ES_READ_AHEAD_AFTER (768u << 10) /* bytes; shorter reads are over before threads would help */
+/* Reads of fewer bytes are over before threads would help. */
+#define ES_READ_AHEAD_AFTER ES_SIZE(768u << 10, ES_TINY_READ_AHEAD, 256u)
 
 struct es_read_ahead;
 

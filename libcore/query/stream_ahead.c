@@ -7,13 +7,17 @@
 #include "libcore/os/memory_budget.h"
 #include "libcore/os/read_budget.h"
 #include "libcore/os/thread.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define STREAMS_MAX 128u          /* each one needs memory for its excerpts */
-#define EXCERPT_SIZE (512u << 10) /* bytes, which stay in the processor's cache; */
-#define ALL_SIZE (4u << 20)       /* less if one excerpt of each stream would exceed this */
-#define JOBS_EACH 3u              /* per thread */
-#define GROWTH 3u                 /* with its prepared line, an event takes about so many times its size */
-#define SAMPLE_SIZE (64u << 10)
+#define STREAMS_MAX 128u /* each one needs memory for its excerpts */
+#define JOBS_EACH 3u     /* per thread */
+#define GROWTH 3u        /* with its prepared line, an event takes about so many times its size */
+
+/* So many bytes stay in the processor's cache. */
+#define EXCERPT_SIZE ES_SIZE(512u << 10, ES_TINY_EXCERPTS, 512u)
+/* Excerpts are smaller if one of each stream would exceed this. */
+#define ALL_SIZE (4u << 20)
+#define SAMPLE_SIZE ES_SIZE(64u << 10, ES_TINY_EXCERPTS, 128u)
 
 struct job {
     struct job *next; /* among those that no thread has claimed */

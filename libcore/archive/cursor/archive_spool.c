@@ -9,9 +9,12 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/os/read_budget.h"
+#include "libcore/os/tiny_sizes.h"
 
-#define PAGE_BYTES (16u << 10)  /* each sequence that is being consumed has one page in memory, even beyond the limit */
-#define WAKING_BYTES (1u << 20) /* less room is not worth waking a thread */
+/* Each sequence that is being consumed has one page in memory, even beyond the limit. */
+#define PAGE_BYTES ES_SIZE(16u << 10, ES_TINY_ARCHIVE_PAGES, 128u)
+/* Less room is not worth waking a thread. */
+#define WAKING_BYTES ES_SIZE(1u << 20, ES_TINY_ARCHIVE_PAGES, 128u)
 
 struct page {
     unsigned char *bytes; /* owned; NULL: in the file, or given back */
