@@ -406,7 +406,7 @@ class Pull(NamedTail):
         """Acknowledges the client's last events and takes the next ones. Returns whether there were any."""
         if held := self.held.pop(client, None):
             self.ask(f'ack?client={client}&position={",".join(held)}')
-        body = self.ask(f'take?client={client}&limit={self.limit}')
+        body = self.ask(f'take?client={client}&limit={self.limit}&lease=1h')
         self.held[client] = [str(e['position']) for e in objects(body.splitlines()) if 'event_id' in e]
         self.got += ids_in(body)
         self.noticed += notices_in(body)
