@@ -57,7 +57,7 @@ int es_preview_open(struct es_consumer *c) {
     c->queueing = (struct es_queue_options){0}; /* events that already wait are never dropped */
     rc = differ ? esdb_selector_write(c->o->query, &c->selector, &c->err) : es_consumer_take_selector(c, &info);
     if (rc == 0 && !differ && !starts_anew(c))
-        rc = es_recorded_load(&c->recorded, c->sub, &c->err);
+        rc = es_replay_load_answers(c);
     if (rc == 0)
         rc = es_consumer_open_cursor(c, info.position);
     return rc == 0 && info.parts > 0 ? check_partitions_for_removals(c) : rc;

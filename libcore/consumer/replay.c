@@ -46,6 +46,36 @@ int es_replay_load(struct es_consumer *c) {
     return rc;
 }
 
+static int reopen_marked(struct es_recorded_answers *r, uint64_t checkpoint, const struct esdb_parked_entry *parked,
+                         size_t count) {
+    const size_t size = sizeof parked->position, were_open = r->open.len / size;
+
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t *position = &parked[i].position;
+
+        if (parked[i].retry && *position >= checkpoint && *position < r->until &&
+            (were_open == 0 || !bsearch(position, r->open.at, were_open, size, es_by_number)))
+            es_buffer_add(&r->open, position, size);
+    }
+    if (r->open.len > were_open * size)
+        qsort(r->open.at, r->open.len / size, size, es_by_number);
+    return es_buffer_check(&r->open);
+}
+
+int es_replay_load_answers(struct es_consumer *c) {
+    struct esdb_parked_entry *parked;
+    size_t count;
+    int rc = es_recorded_load(&c->recorded, c->sub, &c->err);
+
+    if (rc != 0 || c->recorded.until <= c->saved)
+        return rc;
+    if (es_parked_candidates(c->db, es_consumer_name(c), &parked, &count, NULL) != 0)
+        return 0; /* the search for retries reports it */
+    rc = reopen_marked(&c->recorded, c->saved, parked, count);
+    free(parked);
+    return rc;
+}
+
 void es_replay_release(struct es_replay *r) {
     free(r->list);
 }

@@ -15,6 +15,9 @@ struct es_replay {
     size_t count;
 };
 
+/* Loads c->recorded. An event that is marked for a retry counts as open there, or it would overtake the open ones before it. */
+int es_replay_load_answers(struct es_consumer *c);
+
 /* Brings c->replay up to date. Returns 0, or a code with the cause in c->err. */
 int es_replay_load(struct es_consumer *c);
 void es_replay_release(struct es_replay *r);
