@@ -175,7 +175,8 @@ int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
     rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
     if (rc == 0)
         es_replay_begin(&c->replay, e->position);
-    if (rc == 0 && c->failed_select.code != 0 && es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED) {
+    if (rc == 0 && c->failed_select.code != 0 &&
+        (es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED || es_replay_is_retry(&c->replay, e->position))) {
         c->failed_select.code = 0;
         c->unselected_earlier++;
     }

@@ -98,20 +98,16 @@ next_run_has() {
     { events 1 o1; events 1 o2; } | esdb-append -q
     run -8 stop_after 8 m 'o*' --select 'if .position == 8 then error else true end' --park stream --workers 4 --exec -- sh -c "$ALL_BUT_1"
     esdb-sub parked retry m 8
-    # The selector fails on it again, as it would after a crash.
-    assert_equal "$(esdb-tail --name m --once --exec -- cat | positions)" 1
-    assert_equal "$(esdb-sub parked list m --json | positions)" 8
-    esdb-sub parked retry m 8
-    next_run_has 8 m
+    assert_equal "$(esdb-tail --name m --once --exec -- cat | jq .position | xargs)" '1 8'
+    assert_equal "$(esdb-sub parked list m --json | positions)" ''
 }
 
 @test "a retry does not overtake an unfinished event if --park asks for order only after the stop" {
     { events 1 o1; events 1 o2; } | esdb-append -q
     run -8 stop_after 8 m 'o*' --select 'if .position == 8 then error else true end' --park event --workers 4 --exec -- sh -c "$ALL_BUT_1"
     esdb-sub parked retry m 8
-    assert_equal "$(esdb-tail --name m --once --park stop --exec -- cat | jq .position | xargs)" 1
-    esdb-sub parked retry m 8
-    next_run_has 8 m
+    assert_equal "$(esdb-tail --name m --once --park stop --exec -- cat | jq .position | xargs)" '1 8'
+    next_run_has '' m
 }
 
 @test "version 1.3 continues after the recorded answers" {
