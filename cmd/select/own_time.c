@@ -8,6 +8,7 @@
 #include "cmd/process/process.h"
 #include "format/text/json_path.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/logged_time.h"
 #include "libcore/filter/syntax/lexer.h"
 
 /* These bound the search in an event of any size. */

@@ -99,7 +99,7 @@ next_run_has() {
     run -8 stop_after 8 m 'o*' --select 'if .position == 8 then error else true end' --park stream --workers 4 --exec -- sh -c "$ALL_BUT_1"
     esdb-sub parked retry m 8
     assert_equal "$(esdb-tail --name m --once --exec -- cat | jq .position | xargs)" '1 8'
-    assert_equal "$(esdb-sub parked list m --json | positions)" ''
+    assert_empty_stdout esdb-sub parked list m --json
 }
 
 @test "a retry does not overtake an unfinished event if --park asks for order only after the stop" {
