@@ -12,6 +12,7 @@
 #include "libcore/base/number.h"
 #include "libcore/base/rfc3339.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 #include "libcore/batch/batch.h"
 #include "libcore/import/ingest_inside.h"
 #include "libcore/import/mapping.h"
@@ -164,8 +165,8 @@ static void refuse(struct es_framer *f, const struct esdb_new_event *e, const ch
         es_ingest_refuse(&f->ingest, text);
 }
 
-/* A time that a map takes from the input can stay in the data instead. There is no advice if the data is only a part of the
- * input, or for a template, which may join members or add a zone. */
+/* Tells a person that a time which a map takes from the input can stay in the data instead. There is no advice if the data is
+ * only a part of the input, or for a template, which may join members or add a zone. */
 static void advise_log_time(const struct esdb_import_options *o, char *out, size_t room) {
     const struct esdb_text map = es_mapping_of(o, FMT_KEY_EPOCH_US);
     const bool needs_json =
@@ -173,7 +174,8 @@ static void advise_log_time(const struct esdb_import_options *o, char *out, size
     char path[64];
 
     *out = '\0';
-    if (!es_mapping_is_path(map) || es_mapping_gives(o, FMT_KEY_DATA) || FMT_LEN(".data") + map.len >= sizeof path)
+    if (!es_is_watched() || !es_mapping_is_path(map) || es_mapping_gives(o, FMT_KEY_DATA) ||
+        FMT_LEN(".data") + map.len >= sizeof path)
         return;
     snprintf(path, sizeof path, ".data%.*s", (int)map.len, map.at);
     snprintf(out, room, "; or %s, and read with --log-time %s",

@@ -49,7 +49,7 @@ END
 @test "a time before that of the event before it: the message gives the line and a remedy" {
     printf '{"ts":%d}\n' 1700000003 1700000001 1700000004 >in
     run_split esdb-append -q -t A --map epoch_us=.ts s <in
-    assert_message 3 "esdb-append: line 2, byte 1: the time 2023-11-14T22:13:21.000000Z is before that of the previous event, 2023-11-14T22:13:23.000000Z; order the input by time with --sort, or keep the order with --raise-times; or use --json instead of --map, and read with --log-time .data.ts
+    assert_message 3 "esdb-append: line 2, byte 1: the time 2023-11-14T22:13:21.000000Z is before that of the previous event, 2023-11-14T22:13:23.000000Z; order the input by time with --sort, or keep the order with --raise-times
 esdb-append: 1 event written, up to line 1, and older ones cannot follow: start again in a new store, with -S NEW --create --sort"
     run_split esdb-append -q -t A --map epoch_us=.ts --on-error skip s < <(tail -n +2 in)
     assert_equal "$status" 8

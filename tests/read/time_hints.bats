@@ -157,7 +157,9 @@ EOF
 @test "an import that is refused for its old times names a path that --log-time can read" {
     esdb-append -q -t Started --no-data other
     printf '%s\n' 'Order Date,n' '2024-03-05T10:00:00Z,1' >orders.csv
-    run -3 --separate-stderr esdb-append --csv -t Row --map 'time=.Order Date' orders <orders.csv
+    run -3 esdb-append --csv -t Row --map 'time=.Order Date' orders <orders.csv
+    refute_output --partial log-time
+    ESDB_CLIENT_WATCHED=1 run -3 --separate-stderr esdb-append --csv -t Row --map 'time=.Order Date' orders <orders.csv
     eval "advice=($(grep -o -e '--log-time .*' <<<"$stderr"))"
     esdb-append -q --csv -t Row orders <orders.csv
     assert_equal "$(esdb-read orders --count-by year "${advice[@]}")" '{"year":"2024","count":1}'
@@ -165,6 +167,7 @@ EOF
 
 @test "a refused import advises --log-time only if that can read the time, and names --json if that is needed" {
     esdb-append -q -t Started --no-data other
+    export ESDB_CLIENT_WATCHED=1
     echo '{"time":"2024-03-05T10:00:00Z","local":"2024-03-05T10:00:00","payload":{"n":1}}' >in
     run -3 esdb-append -t Line --map 'time={.local}Z' log <in
     refute_output --partial log-time
