@@ -11,13 +11,13 @@ sums() {
 sealed_store() {
     new_store store --segment-size 64K
     seq 1 2000 | awk '{printf "{\"stream_id\":\"s-%d\",\"event_type\":\"T\",\"data\":{\"n\":%d}}\n", $1 % 20, $1}' |
-        esdb-append -q --batch 25
+        esdb-append -q --batch 25 --linger 60000
 }
 
 # bats test_tags=quick
 @test "an intact store is ok: one summary line, status 0, nothing written" {
     new_store
-    events 5 a | esdb-append -q --batch 2
+    events 5 a | esdb-append -q --batch 2 --linger 60000
     before=$(sums)
     run_split esdb-verify store
     assert_success
