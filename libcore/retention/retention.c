@@ -105,7 +105,7 @@ static int by_policy(struct maker *m, const struct esdb_stream_info *s, uint64_t
 }
 
 /* Returns 1 if the stream's policy may remove some of its events, and 0 if it cannot. Most streams have no event that is old
- * enough, and finding that out costs a third of looking up their state. */
+ * enough, and finding that out costs half as much as looking up their state. */
 static int may_be_cut_by_policy(struct maker *m, struct esdb_text stream, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(&m->policies, stream);
     uint64_t before;
