@@ -65,10 +65,14 @@ export async function open(t, url) {
     texts: selector => page.evaluate(s => [...document.querySelectorAll(s)].map(e => e.textContent), selector),
     shows: (selector, expected) =>
       eventually(async () => expected instanceof RegExp ? (await page.texts(selector)).join('\n') : page.texts(selector), expected),
+    // The page draws a view only after it has loaded, so this waits for the element.
+    callMethod: (name, selector, n = 0) => eventually(() => page.evaluate(([m, s, i]) => {
+      document.querySelectorAll(s)[i][m]();
+    }, [name, selector, n]), undefined),
     // Faster than page.click(), which waits for several frames.
-    activate: (selector, n = 0) => page.evaluate(([s, i]) => document.querySelectorAll(s)[i].click(), [selector, n]),
+    activate: (selector, n) => page.callMethod('click', selector, n),
     async enter(selector, text) {
-      await page.evaluate(s => document.querySelector(s).select(), selector);
+      await page.callMethod('select', selector);
       await page.keyboard.insertText(text);
       await page.keyboard.press('Enter');
     },
