@@ -20,6 +20,7 @@ esdb_archive *es_archive_tally_list(struct es_archive_tally *t, struct es_buffer
     esdb_archive *own = NULL;
     if (esdb_archive_open(t->db, NULL, ESDB_READ, &own, &why) < 0 || es_key_list_of(own, keys, &why) < 0)
         add_warning(t, "not backed up: %s", why.text);
+    t->listing_error = why.code;
     return own;
 }
 

@@ -14,6 +14,7 @@
 struct es_archive_tally {
     esdb *db;
     uint64_t end;              /* the position before which the backup's log ends */
+    int listing_error;         /* why the store's folder could not be listed; 0: it was */
     struct es_buffer taken;    /* a key list */
     struct es_buffer refused;  /* a key list */
     struct es_buffer warnings; /* each followed by a NUL */

@@ -21,6 +21,14 @@ static int add_to_manifest(struct taking *t, const struct es_backup_archive *a) 
     return es_buffer_add(&t->from->manifest.archives, a, sizeof *a) < 0 ? es_fail(t->err, -ENOMEM, "the manifest") : 0;
 }
 
+/* A lack of memory or descriptors says nothing about the archive, so the backup fails instead of going without it. */
+static int leave_out(struct taking *t, const char *key, const struct esdb_error *why) {
+    if (es_is_shortage(why->code))
+        return es_pass_on(t->err, why->code, why);
+    es_archive_tally_refuse(&t->tally, key, why->text);
+    return 0;
+}
+
 /* Returns 1 and completes *a if the backup has the file now, or 0 if it was left out. */
 static int copy_or_reuse(struct taking *t, esdb_archive *own, const char *key, int fd, struct es_backup_archive *a) {
     const struct es_archive_sink *sink = t->sink;
@@ -33,10 +41,8 @@ static int copy_or_reuse(struct taking *t, esdb_archive *own, const char *key, i
         if (kept != 0 && kept != ES_COPY_UNREADABLE)
             return kept;
     }
-    if (es_archive_check_source(own, key, fd, &last_position, &why) < 0) {
-        es_archive_tally_refuse(&t->tally, key, why.text);
-        return 0;
-    }
+    if (es_archive_check_source(own, key, fd, &last_position, &why) < 0)
+        return leave_out(t, key, &why);
     if (last_position > 0 && last_position >= t->tally.end) /* it was written after the backup began */
         return 0;
     int rc = es_file_digest(fd, a->size, &a->digest);
@@ -71,7 +77,7 @@ static int take_listed(struct taking *t, esdb_archive *own, struct esdb_text key
         else if (opened == ESDB_ENOTFOUND)
             t->tally.is_overtaken = true;
         else
-            es_archive_tally_refuse(&t->tally, e.key, why.text);
+            rc = leave_out(t, e.key, &why);
         es_close(&fd);
     }
     return rc;
@@ -80,7 +86,8 @@ static int take_listed(struct taking *t, esdb_archive *own, struct esdb_text key
 static int take_from_store(struct taking *t) {
     struct es_buffer keys = {0};
     esdb_archive *own = es_archive_tally_list(&t->tally, &keys);
-    int rc = take_listed(t, own, es_buffer_text(&keys));
+    int rc = es_is_shortage(t->tally.listing_error) ? es_fail(t->err, t->tally.listing_error, "listing the archives")
+                                                    : take_listed(t, own, es_buffer_text(&keys));
     esdb_archive_close(own);
     es_buffer_release(&keys);
     return rc;
