@@ -10,10 +10,12 @@
 #include "libcore/append/append.h"
 #include "libcore/append/removed_ids.h"
 #include "libcore/index/directory.h"
+#include "libcore/index/sealed_index.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/poison.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/log/tail_scan.h"
 
 /* An event of the batch, and the result of looking up its id. */
 struct lookup {
@@ -344,11 +346,14 @@ static int look_for(struct search *s, struct es_view *v, uint32_t i, struct es_b
     return rc;
 }
 
-/* Looks up all ids that are not found yet in one segment. */
-static int search_segment(struct search *s, uint64_t segment, uint64_t end_position, struct esdb_error *err) {
+/* Looks up all ids that are not found yet in one segment. `next` follows it in the list of segments; 0: it is the active one. */
+static int search_segment(struct search *s, uint64_t segment, uint64_t next, uint64_t end_position,
+                          struct esdb_error *err) {
     struct es_buffer ordinals = {0};
     struct es_view v;
     int rc = es_view_open(s->db, segment, end_position, &v, err);
+    if (rc == 0)
+        es_segment_check_listed(s->db, v.seg, next);
     for (uint32_t i = 0; rc == 0 && i < s->count; i++)
         if (!s->found[i])
             rc = look_for(s, &v, i, &ordinals, err);
@@ -361,13 +366,15 @@ static int search_sealed(struct search *s, uint64_t from, uint64_t to, struct es
     uint64_t *names = NULL;
     size_t n = 0;
     int rc = from < to ? es_segment_list(s->db, &names, &n, err) : 0;
+    const uint64_t first = n > 0 ? names[0] : 0;
     while (rc == 0 && s->found_count < s->count && n-- > 0)
         if (names[n] < to && names[n] >= from)
-            rc = search_segment(s, names[n], UINT64_MAX, err);
+            rc = search_segment(s, names[n], names[n + 1], UINT64_MAX, err);
     free(names);
-    if (rc == 0 && s->found_count < s->count) /* they may have been in a damaged segment */
-        rc = es_index_is_whole(s->db, err);
-    return rc;
+    if (rc != 0 || s->found_count == s->count)
+        return rc;
+    /* They may have been in a missing or damaged segment. */
+    return first > 1 ? es_fail_unconnected(s->db, first, 0, err) : es_index_is_whole(s->db, err);
 }
 
 static int begin_search(struct search *s, struct esdb_error *err) {
@@ -391,7 +398,7 @@ int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struc
         return rc;
     rc = begin_search(&s, err);
     if (rc == 0)
-        rc = search_segment(&s, tail->segment, tail->end_position, err);
+        rc = search_segment(&s, tail->segment, 0, tail->end_position, err);
     if (rc == 0 && s.found_count < s.count)
         rc = search_sealed(&s, b->none_below, tail->segment, err);
     if (rc == 0 && s.found_count > 0)

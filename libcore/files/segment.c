@@ -74,13 +74,16 @@ int es_fail_offset(struct esdb_error *err, int code, const esdb *db, uint64_t na
 
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     struct es_buffer n = {0};
+    const uint64_t end = 0;
     int rc = es_seams_list(db->seams, db, &n, err);
+    if (rc == 0 && es_buffer_add(&n, &end, sizeof end) < 0)
+        rc = es_fail(err, -ENOMEM, "%s/log", db->path);
     if (rc < 0) {
         es_buffer_release(&n);
         return rc;
     }
     *out = (uint64_t *)(void *)n.at;
-    *count = n.len / sizeof **out;
+    *count = n.len / sizeof **out - 1;
     return 0;
 }
 
@@ -93,8 +96,11 @@ int es_segment_list_until(const esdb *db, uint64_t last, uint64_t **out, size_t 
 
 int es_segment_list_some(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err) {
     int rc = es_segment_list(db, out, count, err);
-    return rc == 0 && *count == 0 ? es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path)
-                                  : rc;
+    if (rc < 0 || *count > 0)
+        return rc;
+    free(*out);
+    *out = NULL;
+    return es_fail_at(err, ESDB_ECORRUPT, "log", 0, "%s/log: contains no segment", db->path);
 }
 
 int es_segment_of_frame(esdb *db, uint64_t index, struct es_segment **out, struct esdb_error *err) {

@@ -42,7 +42,8 @@ struct es_segment {
         *spoiled; /* an index file that turned out to be damaged, into which callers may still have pointers; or NULL */
 };
 
-/* Lists the names of all segments in ascending order; the caller frees *out. An empty log gives count 0. */
+/* Lists the names of all segments in ascending order; the caller frees *out. An empty log gives count 0. A 0 follows the last name,
+ * so that each one has a next one for es_segment_check_listed(). */
 int es_segment_list(const esdb *db, uint64_t **out, size_t *count, struct esdb_error *err);
 
 /* The same without those after the segment `last`. */

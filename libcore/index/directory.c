@@ -193,7 +193,7 @@ int es_unit_open(struct es_directory *d, size_t i, struct esdb_error *err) {
         return rc < 0 ? es_unit_mend(d, i, rc, err) : 0;
     }
     const struct fmt_table *t;
-    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], false, &t, err);
+    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], d->sealed[u->to], false, &t, err);
     if (rc < 0)
         return rc;
     if (!belongs(d, u, &t->header))
@@ -235,7 +235,7 @@ int es_unit_mend(struct es_directory *d, size_t i, int code, struct esdb_error *
     const struct fmt_table *t;
     if (code != ESDB_ECORRUPT || u->again)
         return es_fail(err, code, "index of segment %016" PRIx64 " is damaged", d->sealed[u->from]);
-    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], true, &t, err);
+    int rc = d->src.segment_index(d->src.context, d->sealed[u->from], d->sealed[u->to], true, &t, err);
     if (rc < 0)
         return rc;
     u->again = true;

@@ -32,10 +32,10 @@ struct es_block_cache;
 struct es_directory_source {
     void *context;
 
-    /* Gets the index of a sealed segment, which is built if its file is missing. again: the one before turned out to be
-     * damaged, so it is rebuilt from the log. Both are borrowed until the directory is closed. Returns 0 or a negative
-     * code, which ends the look-up. */
-    int (*segment_index)(void *context, uint64_t segment, bool again, const struct fmt_table **out,
+    /* Gets the index of a sealed segment, which is built if its file is missing. `next` follows that segment in the directory.
+     * again: the index before turned out to be damaged, so it is rebuilt from the log. Both are borrowed until the directory
+     * is closed. Returns 0 or a negative code, which ends the look-up. */
+    int (*segment_index)(void *context, uint64_t segment, uint64_t next, bool again, const struct fmt_table **out,
                          struct esdb_error *err);
 
     /* Gets prev_checksum from the header of a segment (sealed or active). Negative: unknown, then this link is not

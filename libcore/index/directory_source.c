@@ -8,14 +8,17 @@
 
 #define LARGE_SEGMENT (8 << 20)
 
-static int segment_index(void *db, uint64_t segment, bool again, const struct fmt_table **out, struct esdb_error *err) {
+static int segment_index(void *db, uint64_t segment, uint64_t next, bool again, const struct fmt_table **out,
+                         struct esdb_error *err) {
     struct es_segment *s;
     int rc = es_segment_open(db, segment, &s, err);
     if (rc == 0)
         rc = again ? es_segment_reindex(db, s, UINT64_MAX, err) : es_segment_index(db, s, UINT64_MAX, err);
-    if (rc == 0)
-        *out = &s->index.table;
-    return rc;
+    if (rc != 0)
+        return rc;
+    es_segment_check_listed(db, s, next);
+    *out = &s->index.table;
+    return 0;
 }
 
 static int segment_prev_checksum(void *context, uint64_t segment, uint64_t *out) {
@@ -49,7 +52,9 @@ int es_directory_active(esdb *db, uint64_t active, struct es_directory **out, st
     size_t count = 0;
     struct es_directory_source source = source_of(db);
     int rc = es_segment_list(db, &names, &count, err);
-    db->log_begins = count > 0 ? names[0] : 0;
+    const uint64_t first = count > 0 ? names[0] : 0;
+    if (!db->directory || first > db->log_begins) /* the handle's own directory may lack a segment that is back */
+        db->log_begins = first;
     if (rc == 0)
         rc = es_directory_open(db->tables, names, es_segments_before(names, count, active), active, &source, out, err);
     free(names);
@@ -69,7 +74,7 @@ static uint64_t follower(esdb *db, uint64_t name) {
     const struct fmt_table *t;
     if (lacks_large_index(db, name))
         return 0;
-    return segment_index(db, name, false, &t, NULL) == 0 ? t->header.last_index + 1 : 0;
+    return segment_index(db, name, 0, false, &t, NULL) == 0 ? t->header.last_index + 1 : 0;
 }
 
 /* Opens the directory for the same segments and those closed since, without listing all names. ESDB_ENOTFOUND: they do
@@ -100,11 +105,12 @@ int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struc
     if (!db->directory || db->directory_until != active) {
         struct es_directory *fresh;
         int rc = extend(db, active, &fresh, err);
+        es_directory_close(db->directory);
+        db->directory = NULL;
         if (rc == ESDB_ENOTFOUND)
             rc = es_directory_active(db, active, &fresh, err);
         if (rc < 0)
             return rc;
-        es_directory_close(db->directory);
         db->directory = fresh;
         db->directory_until = active;
     }

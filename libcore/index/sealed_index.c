@@ -143,8 +143,10 @@ int es_segment_reindex(esdb *db, struct es_segment *s, uint64_t end_position, st
     return 0;
 }
 
+static const char next_is_missing[] = "the segment after it is missing";
+
 /* Checks that the next segment exists and continues this one. Look-ups in indexes do not walk from one segment into the
- * next, so only this check detects a segment that is missing or of another history. */
+ * next, so they would not notice a segment that is missing or of another history. */
 static void check_next(esdb *db, struct es_segment *s) {
     const struct fmt_table_header *h = &s->index.table.header;
     char name[ES_NAME_SIZE];
@@ -153,12 +155,19 @@ static void check_next(esdb *db, struct es_segment *s) {
     es_segment_name(h->last_index + 1, ES_NAME_LOG, name);
     int fd = es_openat(db->log, name, O_RDONLY, 0);
     if (fd == -ENOENT && !es_segment_is_covered(db, h->last_index + 1))
-        s->next_wrong = "the segment after it is missing";
+        s->next_wrong = next_is_missing;
     else if (fd >= 0 && es_segment_read_header(db, fd, h->last_index + 1, &next, NULL) == 0 &&
              next.prev_checksum != h->last_checksum)
         s->next_wrong = "the segment after it does not continue it";
     es_close(&fd);
     db->suspects |= s->next_wrong != NULL;
+}
+
+void es_segment_check_listed(esdb *db, struct es_segment *s, uint64_t next) {
+    if (!s->has_index || s->partial || s->next_wrong || s->index.table.header.last_index + 1 >= next)
+        return;
+    s->next_wrong = next_is_missing;
+    db->suspects = true;
 }
 
 static void try_index_file(esdb *db, struct es_segment *s, bool sealed) {

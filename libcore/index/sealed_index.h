@@ -9,6 +9,11 @@
  * or does not cover the events before end_position (the active segment grows). */
 int es_segment_index(esdb *db, struct es_segment *s, uint64_t end_position, struct esdb_error *err);
 
+/* Must be called for each sealed segment whose index is searched on a way through a list of segments; `next` follows it in that list.
+ * If the list lacks a segment between the two, es_segment_is_whole() fails from now on. Opening the index does not settle this, because
+ * a segment can be lost afterwards, or be healed between the listing and the opening. */
+void es_segment_check_listed(esdb *db, struct es_segment *s, uint64_t next);
+
 /* Opens the index file of a sealed segment, but builds none. Returns whether s->index covers the segment and lists no damage. */
 bool es_segment_has_whole_index(esdb *db, struct es_segment *s);
 

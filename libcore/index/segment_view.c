@@ -38,6 +38,14 @@ int es_view_open(esdb *db, uint64_t segment, uint64_t end_position, struct es_vi
     return 0;
 }
 
+int es_view_listed(esdb *db, const struct es_horizon *visible, const uint64_t *name, struct es_view *out,
+                   struct esdb_error *err) {
+    int rc = es_view_visible(db, visible, name[0], out, err);
+    if (rc == 0 && name[0] != visible->segment)
+        es_segment_check_listed(db, out->seg, name[1]);
+    return rc;
+}
+
 /* Continues with a table, because the live index cannot be used any more: it was removed with its segment, or is
  * damaged. */
 static int leave_live(struct es_view *v, struct esdb_error *err) {

@@ -27,6 +27,10 @@ static inline int es_view_visible(esdb *db, const struct es_horizon *visible, ui
     return es_view_open(db, segment, segment == visible->segment ? visible->end_position : UINT64_MAX, out, err);
 }
 
+/* The same for *name, which is in an array from es_segment_list(), with es_segment_check_listed(). */
+int es_view_listed(esdb *db, const struct es_horizon *visible, const uint64_t *name, struct es_view *out,
+                   struct esdb_error *err);
+
 /* A stream in a view, whose events are numbered nth = 0 .. count-1. It is looked up again if the view's index
  * changes. */
 struct es_view_stream {

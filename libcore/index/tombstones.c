@@ -214,7 +214,7 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
         return rc;
     while (rc == 0 && count-- > 0) {
         struct es_view v;
-        rc = es_view_visible(db, vis, names[count], &v, &l->damage);
+        rc = es_view_listed(db, vis, &names[count], &v, &l->damage);
         if (rc == 0)
             rc = gather_view(l, &v, prefix, end, &l->damage);
         if (rc == ESDB_ECORRUPT)
@@ -303,7 +303,7 @@ static int gather_from(struct es_tombstones *l, esdb *db, const struct es_horizo
     }
     for (size_t i = count; rc == 0 && i > first; i--) {
         struct es_view v;
-        rc = es_view_visible(db, vis, names[i - 1], &v, NULL);
+        rc = es_view_listed(db, vis, &names[i - 1], &v, NULL);
         if (rc == 0)
             rc = gather_view(l, &v, wanted, end, NULL);
     }

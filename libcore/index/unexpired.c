@@ -217,7 +217,7 @@ static bool add_new(struct es_unexpired *u, esdb *db) {
     int rc = 0;
     for (size_t i = es_first_segment(db, names, count, from); rc == 0 && i < count; i++) {
         struct es_view v;
-        rc = es_view_visible(db, &vis, names[i], &v, NULL);
+        rc = es_view_listed(db, &vis, &names[i], &v, NULL);
         if (rc == 0)
             rc = add_new_in(u, &v);
     }

@@ -15,7 +15,7 @@ static void choose_segments(struct es_key_scan *s) {
     const size_t first = es_first_segment(s->db, s->names, s->count, s->from_position);
     if (first > 0) {
         s->count -= first;
-        memmove(s->names, s->names + first, s->count * sizeof *s->names);
+        memmove(s->names, s->names + first, (s->count + 1) * sizeof *s->names);
     }
     s->lacks_beginning = first == 0 && s->count > 0 && s->names[0] > 1;
     if (s->to_position < s->visible.end_position)
@@ -89,9 +89,9 @@ int es_keys_find(struct es_view *v, const uint64_t *hashes, size_t count, uint64
 /* Returns ESDB_ECORRUPT once for a segment whose index lacks damaged parts. */
 static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
     assert(!s->open && s->seen < s->count);
-    uint64_t name = s->names[s->reverse ? s->count - 1 - s->seen : s->seen];
-    bool active = name == s->visible.segment, was_open = es_segment_is_open(s->db, name);
-    int rc = es_view_visible(s->db, &s->visible, name, &s->view, err);
+    const uint64_t *name = &s->names[s->reverse ? s->count - 1 - s->seen : s->seen];
+    bool active = *name == s->visible.segment, was_open = es_segment_is_open(s->db, *name);
+    int rc = es_view_listed(s->db, &s->visible, name, &s->view, err);
     s->opened = rc == 0 && !was_open && !active;
     if (rc == 0)
         rc = es_keys_find(&s->view, s->hashes, s->hash_count, UINT64_MAX, &s->ordinals, err);

@@ -171,7 +171,7 @@ static int view_of(struct esdb_lookup *l, size_t i, struct es_view **out, struct
     if (s->is_bad)
         return ESDB_ECORRUPT;
     if (!s->is_open) {
-        int rc = es_view_visible(l->db, &l->visible, l->names[i], &s->view, &wrong);
+        int rc = es_view_listed(l->db, &l->visible, &l->names[i], &s->view, &wrong);
         s->is_bad = rc == ESDB_ECORRUPT;
         if (rc < 0)
             return note(l, rc, &wrong, err);

@@ -79,9 +79,10 @@ static int number_of(const struct world *w, uint64_t segment) {
     return -1;
 }
 
-static int give_index(void *context, uint64_t segment, bool again, const struct fmt_table **out,
+static int give_index(void *context, uint64_t segment, uint64_t next, bool again, const struct fmt_table **out,
                       struct esdb_error *err) {
     struct world *w = context;
+    (void)next;
     (void)err;
     if (again && w->no_again)
         return ESDB_ECORRUPT;
