@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/files/damage_report.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/os/memory_budget.h"
 #include "libcore/os/tiny_sizes.h"
@@ -96,11 +97,26 @@ static int all_places(struct es_stream_reader *r, struct esdb_error *err) {
     return r->places ? 0 : es_fail(err, -ENOMEM, "%s", r->db->path);
 }
 
-/* If a damaged segment has no index, reading reports it, and the others are read. */
-static int find_places(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *err) {
+static bool has_place_in(const struct es_stream_reader *r, uint64_t segment) {
+    for (size_t i = 0; i < r->place_count; i++)
+        if (r->places[i].segment == segment)
+            return true;
+    return false;
+}
+
+/* If a damaged segment has no index, reading reports it, and the others are read. A segment that has gone missing since the
+ * directory was opened is no place to read, so it is reported in *damage. */
+static int find_places(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
+                       struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_stream_places(r->db, r->visible.segment, name, &r->places, &r->place_count, &why);
-    return rc == ESDB_ECORRUPT ? all_places(r, err) : es_pass_on(err, rc, &why);
+    if (rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, &why);
+    rc = all_places(r, err);
+    const uint64_t segment = es_segment_of_error(&why);
+    if (rc == 0 && segment != 0 && !has_place_in(r, segment))
+        *damage = why;
+    return rc;
 }
 
 static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct esdb_error *damage,
@@ -113,7 +129,7 @@ static int reader_init(struct es_stream_reader *r, struct esdb_text name, struct
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     memcpy(r->name, name.at, name.len); /* a caller's name may contain a NUL */
     r->name[name.len] = '\0';
-    int rc = find_places(r, name, err);
+    int rc = find_places(r, name, damage, err);
     if (rc == 0 && is_past(r))
         rc = find_tombstones(r, name, r->visible.end_position, &present, damage, err);
     if (rc == 0)

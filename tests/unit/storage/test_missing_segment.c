@@ -11,6 +11,7 @@ struct world {
     struct test_store store;
     uint64_t names[SEGMENTS + 1];
     char file[TEST_PATH], elsewhere[TEST_PATH];
+    bool truncates;
 };
 
 static int append_rare(struct world *w, const char *stream, const char *id, unsigned flags, struct esdb_receipt *out) {
@@ -19,7 +20,7 @@ static int append_rare(struct world *w, const char *stream, const char *id, unsi
     return esdb_append(w->store.db, w->store.batch, flags, out, NULL);
 }
 
-/* The segment `lost` gets the last event of "rare", and the truncation of "cut". */
+/* The segment `lost` gets the last event of "rare", and perhaps the truncation of "cut". */
 static void fill(struct world *w, size_t lost) {
     struct esdb_receipt receipt;
     uint64_t names[SEGMENTS + 1];
@@ -27,10 +28,10 @@ static void fill(struct world *w, size_t lost) {
     assert_int_equal(append_rare(w, "rare", "first", 0, &receipt), 0);
     test_append(&w->store, "cut", NULL);
     for (size_t i = 0; i < SEGMENTS; i++) {
-        if (i == lost) {
+        if (i == lost)
             assert_int_equal(append_rare(w, "rare", "second", 0, &receipt), 0);
+        if (i == lost && w->truncates)
             assert_int_equal(esdb_stream_truncate(w->store.db, test_text("cut"), 1, &receipt, NULL), 0);
-        }
         while (test_segments(&w->store, names, SEGMENTS + 1) == i + 1)
             test_append(&w->store, "filler", test_data(8000));
     }
@@ -64,6 +65,16 @@ static void lose_during_listing(struct world *w, size_t lost) {
     assert_int_equal(rename(w->elsewhere, w->file), 0);
 }
 
+/* The handle's stream directory has the segment, which it has yet to open. */
+static void lose_after_listing(struct world *w, size_t lost) {
+    struct es_view view;
+    fill(w, lost);
+    list_segments(w);
+    if (lost > 0)
+        assert_int_equal(es_view_open(w->store.db, w->names[lost - 1], UINT64_MAX, &view, NULL), 0);
+    assert_int_equal(rename(w->file, w->elsewhere), 0);
+}
+
 static void check_count(struct world *w, const struct esdb_query *q, size_t expected) {
     int rc;
     const size_t count = test_count(w->store.db, q, &rc);
@@ -87,7 +98,7 @@ static void read_stream(struct world *w) {
 }
 
 static void read_truncated_stream(struct world *w) {
-    check_stream(w, "cut", 0);
+    check_stream(w, "cut", w->truncates ? 0 : 1);
 }
 
 static void read_by_id(struct world *w) {
@@ -130,16 +141,18 @@ static void append_again(struct world *w) {
     assert_true(receipt.existed);
 }
 
+/* Without any truncation, nothing searches for tombstones, which would come upon the loss too. */
 static void ask_after_each_loss(void (*ask)(struct world *)) {
-    void (*const losses[])(struct world *, size_t) = {lose_after_use, lose_during_listing};
+    void (*const losses[])(struct world *, size_t) = {lose_after_use, lose_during_listing, lose_after_listing};
     const size_t places[] = {0, 2, SEGMENTS - 1};
     for (size_t i = 0; i < sizeof losses / sizeof *losses; i++)
-        for (size_t k = 0; k < sizeof places / sizeof *places; k++) {
-            struct world w;
-            losses[i](&w, places[k]);
-            ask(&w);
-            test_store_close(&w.store);
-        }
+        for (size_t k = 0; k < sizeof places / sizeof *places; k++)
+            for (int truncates = 0; truncates <= 1; truncates++) {
+                struct world w = {.truncates = truncates};
+                losses[i](&w, places[k]);
+                ask(&w);
+                test_store_close(&w.store);
+            }
 }
 
 static void an_append_gets_no_version_twice(void **state) {
