@@ -4,7 +4,7 @@
 load ../lib/load
 
 check() {
-    run timeout 300 python3 -B "$REPO/tests/lib/model_check.py" "$@"
+    run python3 -B "$REPO/tests/lib/model_check.py" "$@"
     # shellcheck disable=SC2154 # set by run
     echo "$output"
 }
