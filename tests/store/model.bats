@@ -4,7 +4,9 @@
 load ../lib/load
 
 check() {
-    run python3 -B "$REPO/tests/lib/model_check.py" "$@"
+    local limit=300
+    [ -z "${TINY_SIZES:-}" ] || limit=1800 # tiny sizes make each read much slower
+    run timeout "$limit" python3 -B "$REPO/tests/lib/model_check.py" "$@"
     # shellcheck disable=SC2154 # set by run
     echo "$output"
 }
