@@ -58,6 +58,10 @@ row() {
     row power-loss 20 '^init$'
 }
 
+@test "a power cut during a backup with archives leaves the earlier backup or the new one" {
+    row backup-power 25 '^directory-again$'
+}
+
 @test "an I/O error at any write or sync is reported, loses nothing, and is lifted by repair" {
     row io-errors 10 'EIO append|evict|group'
 }

@@ -5,6 +5,9 @@
  *   MKDIR  data: path               SIZE   file, grows to a            SYNC_END   id a; b is 1 when it worked
  *   RENAME data: from NUL to        TRUNC  file, cut to a              OUTPUT     data: what was written to stdout
  *   UNLINK data: path               HEAD   data: the shared page as it is now (it is changed through mmap)
+ *   SWAP   data: one NUL other
+ *
+ * A hard link is a CREATE of a file that has a name already. RENAME, SWAP and UNLINK apply to directories too.
  */
 #ifndef FAULTS_TRACE_H
 #define FAULTS_TRACE_H
@@ -15,6 +18,7 @@ enum trace_type {
     TRACE_CREATE = 1,
     TRACE_MKDIR,
     TRACE_RENAME,
+    TRACE_SWAP,
     TRACE_UNLINK,
     TRACE_WRITE,
     TRACE_SIZE,

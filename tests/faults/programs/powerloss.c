@@ -1,5 +1,5 @@
 /* powerloss [-a EVENTS] [-p] [-s SECTOR] [-m STATES] [-o EVERY] [-r SEED] [-j JOBS] [-k KEEP -d DIR]
- *           BASE TRACE TRUTH WORK
+ *           [-c PROGRAM] BASE TRACE TRUTH WORK
  *
  * Enumerates the disk states that a power cut could leave at any point of a recorded run, and checks that the store
  * recovers from each. BASE: the root before the run, fully durable. TRACE: the output of powerrecord. TRUTH: the
@@ -8,7 +8,7 @@
  *
  * The model is strict. Writes are split into sectors, and each sector independently holds any of its versions since
  * the last sync; the same applies to file sizes. A sync makes durable only the changes to that file made before it
- * began. Name changes (create, rename, unlink, mkdir) become durable only when their directory is synced; until
+ * began. Name changes (create, link, rename, unlink, mkdir) become durable only when their directory is synced; until
  * then, the directory holds a prefix of them. The shared page is never synced and may hold anything after a reboot:
  * it may be absent, zeros, random bytes, its contents at or before the cut, or a mixture.
  *
@@ -16,10 +16,15 @@
  * holds only complete frames of TRUTH in order, the next append works, and the store verifies. Prints the counts,
  * and bad states on stderr. Exits 0 if no state was bad. With -k, KEEP states are saved in DIR/1, DIR/2, ... with
  * the number of acknowledged events in DIR/N/acks.
+ *
+ * With -c, a state is good if `PROGRAM check ROOT WHEN` succeeds instead. WHEN is `after` for a cut after the end of the
+ * run, and otherwise `during`.
  */
 #include "check.h"
+#include "power_names.h"
 #include "power_trace.h"
 
+#include <spawn.h>
 #include <sys/wait.h>
 
 #define PENDING_MAX 4096
@@ -30,10 +35,10 @@
 struct atom {
     enum { DATA, SIZE, TRUNC, NAME } kind;
     uint32_t file;
-    uint64_t at;               /* DATA: offset; SIZE, TRUNC: new size; NAME: hash of the directory */
+    uint64_t at;               /* DATA: offset; SIZE, TRUNC: new size; NAME: the number of the directory */
     const unsigned char *data; /* DATA: len bytes. NAME: the record's paths; borrowed from the trace */
     size_t len;
-    uint32_t name_type;
+    struct name_change change; /* NAME */
     uint64_t chain;
     bool done; /* by a sync that is under way */
     uint64_t sync;
@@ -45,15 +50,10 @@ struct image {
     size_t size, room;
 };
 
-struct entry {
-    char path[128];
-    uint32_t file; /* 0: a directory */
-};
-
 struct disk {
     struct image *image; /* by file id */
-    struct entry entry[FILES];
-    size_t entries;
+    struct names names;
+    uint64_t changes; /* that have become durable */
 };
 
 struct shared { /* of all workers */
@@ -62,6 +62,8 @@ struct shared { /* of all workers */
 };
 
 static struct disk disk;
+static struct names live; /* as the recorded processes saw them */
+static uint32_t last_directory = ROOT_DIRECTORY;
 static struct atom pending[PENDING_MAX];
 static size_t pending_count;
 static struct fmt_head heads[HEADS];
@@ -70,8 +72,10 @@ static struct seen_log truth;
 static uint64_t acked; /* events */
 static bool created;   /* a tool has said so: the store must open */
 static bool poisoned;  /* not yet reported as complete */
+static bool ended;     /* the whole trace has been taken */
 static unsigned sector = 512, states_max = 40, every = 1, seed = 1, jobs = 2, keep, job;
 static const char *keep_dir, *work;
+static char *checker;
 static char root[CHECK_PATH], store[CHECK_PATH];
 static struct shared *shared;
 
@@ -99,63 +103,25 @@ static void apply(struct image *i, const struct atom *a) {
         memcpy(i->bytes + a->at, a->data, a->at + a->len <= i->size ? a->len : i->size - a->at);
 }
 
-static size_t find_entry(const struct disk *d, const char *path) {
-    size_t i = 0;
-    while (i < d->entries && strcmp(d->entry[i].path, path) != 0)
-        i++;
-    return i;
-}
-
-static void set_entry(struct disk *d, const char *path, uint32_t file) {
-    size_t i = find_entry(d, path);
-    if (i == FILES)
-        die("too many names");
-    if (i == d->entries)
-        d->entries++;
-    snprintf(d->entry[i].path, sizeof d->entry[i].path, "%s", path);
-    d->entry[i].file = file;
-}
-
-static void remove_entry(struct disk *d, const char *path) {
-    size_t i = find_entry(d, path);
-    if (i < d->entries)
-        d->entry[i] = d->entry[--d->entries];
-}
-
-static void apply_name(struct disk *d, const struct atom *a) {
-    const char *path = (const char *)a->data;
-    if (a->name_type == TRACE_CREATE || a->name_type == TRACE_MKDIR)
-        set_entry(d, path, a->file);
-    else if (a->name_type == TRACE_UNLINK)
-        remove_entry(d, path);
-    else if (find_entry(d, path) < d->entries) {
-        remove_entry(d, path);
-        set_entry(d, path + strlen(path) + 1, a->file);
-    }
-}
-
-static uint32_t load_base(const char *dir, const char *relative, uint32_t next) {
+static uint32_t load_base(const char *dir, uint32_t directory, uint32_t next) {
     struct dirent **list;
     int n = scandir(dir, &list, NULL, alphasort);
     for (int i = 0; i < n; i++) {
-        char path[CHECK_PATH], name[CHECK_PATH];
+        char path[CHECK_PATH];
         struct stat st;
+        const struct place place = {directory, list[i]->d_name, strlen(list[i]->d_name)};
         if (strcmp(list[i]->d_name, ".") == 0 || strcmp(list[i]->d_name, "..") == 0)
             continue;
         join(path, dir, list[i]->d_name);
-        if (relative[0])
-            join(name, relative, list[i]->d_name);
-        else
-            snprintf(name, sizeof name, "%s", list[i]->d_name);
         if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
-            set_entry(&disk, name, 0);
-            next = load_base(path, name, next);
+            set_entry(&disk.names, (struct entry){place, .directory = ++last_directory});
+            next = load_base(path, last_directory, next);
             continue;
         }
         struct image *image = &disk.image[++next];
         image->bytes = slurp(path, &image->size);
         image->room = image->size;
-        set_entry(&disk, name, next);
+        set_entry(&disk.names, (struct entry){place, .file = next});
     }
     return next;
 }
@@ -169,16 +135,18 @@ static struct atom *add(struct atom a) {
     return &pending[pending_count++];
 }
 
-static uint64_t directory_of(const char *path) {
-    const char *slash = strrchr(path, '/');
-    return fmt_checksum(path, slash ? (size_t)(slash - path) : 0);
-}
-
-static bool is_cache(uint32_t file) {
-    for (size_t i = 0; i < disk.entries; i++)
-        if (disk.entry[i].file == file && strcmp(disk.entry[i].path, "s/head") == 0)
-            return true;
-    return false;
+static void add_name(const struct trace_record *r, const unsigned char *data) {
+    const char *path = (const char *)data;
+    struct name_change change = {.type = r->type, .entry = {place_of(&live, path), .file = r->file}};
+    const uint32_t directory = change.entry.place.directory;
+    if (directory == 0)
+        die(path);
+    if (r->type == TRACE_MKDIR)
+        change.entry.directory = ++last_directory;
+    if (r->type == TRACE_RENAME || r->type == TRACE_SWAP)
+        change.to = place_of(&live, path + strlen(path) + 1);
+    apply_name(&live, &change);
+    add((struct atom){.kind = NAME, .data = data, .change = change, .at = directory, .chain = directory});
 }
 
 static void add_write(const struct trace_record *r, const unsigned char *data) {
@@ -200,13 +168,9 @@ static void add_change(const struct trace_record *r, const unsigned char *data) 
     case TRACE_CREATE:
     case TRACE_MKDIR:
     case TRACE_RENAME:
+    case TRACE_SWAP:
     case TRACE_UNLINK:
-        add((struct atom){.kind = NAME,
-                          .file = r->type == TRACE_MKDIR ? 0 : r->file,
-                          .data = data,
-                          .name_type = r->type,
-                          .at = directory_of((const char *)data),
-                          .chain = directory_of((const char *)data)});
+        add_name(r, data);
         break;
     case TRACE_WRITE:
         add((struct atom){.kind = SIZE, .file = r->file, .at = r->a + r->len, .chain = sizes});
@@ -223,7 +187,7 @@ static void add_change(const struct trace_record *r, const unsigned char *data) 
 
 /* The sync covers all changes made so far to the file, or to the directory's entries. */
 static void sync_begins(const struct trace_record *r, const unsigned char *data) {
-    uint64_t directory = r->file ? 0 : fmt_checksum(data, strlen((const char *)data));
+    uint64_t directory = r->file ? 0 : look_up(&live, (const char *)data).directory;
     for (size_t i = 0; i < pending_count; i++) {
         struct atom *a = &pending[i];
         if (r->file ? a->kind != NAME && a->file == r->file : a->kind == NAME && a->at == directory)
@@ -237,8 +201,9 @@ static void sync_ends(const struct trace_record *r) {
     for (size_t i = 0; i < pending_count; i++) {
         struct atom *a = &pending[i];
         bool ends = a->sync == r->a;
+        disk.changes += ends && r->b;
         if (ends && r->b && a->kind == NAME)
-            apply_name(&disk, a);
+            apply_name(&disk.names, &a->change);
         else if (ends && r->b)
             apply(&disk.image[a->file], a);
         else {
@@ -286,14 +251,8 @@ static bool put_head(enum head_kind kind) {
     return memcmp(h.magic, FMT_HEAD_MAGIC, sizeof h.magic) == 0;
 }
 
-static int by_depth(const void *a, const void *b) {
-    return strcmp(((const struct entry *)a)->path, ((const struct entry *)b)->path);
-}
-
-static void put_file(const struct entry *e, const bool *kept) {
+static void put_file(const struct entry *e, const char *path, const bool *kept) {
     static struct image now;
-    char path[CHECK_PATH];
-    join(path, root, e->path);
     const struct image *base = &disk.image[e->file];
     bool changed = false;
     for (size_t i = 0; i < pending_count; i++)
@@ -309,32 +268,51 @@ static void put_file(const struct entry *e, const bool *kept) {
         base = &now;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-    if (fd < 0)
-        return; /* its directory is not there */
-    if (base->size && pwrite(fd, base->bytes, base->size, 0) != (ssize_t)base->size)
+    if (fd < 0 || (base->size && pwrite(fd, base->bytes, base->size, 0) != (ssize_t)base->size))
         die(path);
     close(fd);
 }
 
+/* head is not a file to the model: put_head makes it. */
+static bool is_head(struct names *names, uint32_t file) {
+    return file != 0 && look_up(names, "s/head").file == file;
+}
+
+static void put_directory(struct names *names, uint32_t directory, const char *path, const bool *kept) {
+    mkdir(path, 0755);
+    for (size_t i = 0; i < names->count; i++) {
+        char inside[CHECK_PATH];
+        const struct entry *e = &names->entry[i];
+        if (e->place.directory != directory)
+            continue;
+        snprintf(inside, sizeof inside, "%s/%.*s", path, (int)e->place.len, e->place.name);
+        if (e->directory)
+            put_directory(names, e->directory, inside, kept);
+        else if (!is_head(names, e->file))
+            put_file(e, inside, kept);
+    }
+}
+
 static bool put_state(const bool *kept, enum head_kind head) {
-    static struct disk names;
-    names.entries = disk.entries;
-    memcpy(names.entry, disk.entry, disk.entries * sizeof disk.entry[0]);
+    static struct names names;
+    names.count = disk.names.count;
+    memcpy(names.entry, disk.names.entry, names.count * sizeof names.entry[0]);
     for (size_t i = 0; i < pending_count; i++)
         if (kept[i] && pending[i].kind == NAME)
-            apply_name(&names, &pending[i]);
-    qsort(names.entry, names.entries, sizeof names.entry[0], by_depth);
+            apply_name(&names, &pending[i].change);
     remove_tree(root);
-    mkdir(root, 0755);
-    for (size_t i = 0; i < names.entries; i++) {
-        char path[CHECK_PATH];
-        join(path, root, names.entry[i].path);
-        if (names.entry[i].file == 0)
-            mkdir(path, 0755);
-        else if (strcmp(names.entry[i].path, "s/head") != 0)
-            put_file(&names.entry[i], kept);
-    }
+    put_directory(&names, ROOT_DIRECTORY, root, kept);
     return put_head(head);
+}
+
+static int run_checker(void) {
+    char *const arguments[] = {checker, "check", root, ended ? "after" : "during", NULL};
+    pid_t pid;
+    int status;
+    errno = posix_spawn(&pid, checker, NULL, NULL, arguments, environ);
+    if (errno != 0 || waitpid(pid, &status, 0) < 0)
+        die(checker);
+    return status == 0 ? 0 : check_fail("the check fails");
 }
 
 /* A store whose creation was never confirmed must either open or be creatable again. */
@@ -417,7 +395,7 @@ static void try_state(const bool *kept, size_t cut, const char *how) {
         rebooted = put_state(kept, head);
     }
     snprintf(shared->at, sizeof shared->at, "cut %zu, %s, head %d", cut, how, (int)head);
-    if (check_state(rebooted, born) == 0)
+    if ((checker ? run_checker() : check_state(rebooted, born)) == 0)
         return;
     if (++shared->bad <= 5)
         fprintf(stderr, "  sector %u, cut %zu (%zu pending, %s, head %d): %s\n", sector, cut, pending_count, how,
@@ -431,7 +409,7 @@ static size_t seen_slots, seen_used;
 
 /* True when this state has been tried already. */
 static bool seen_before(const bool *kept) {
-    uint64_t h = fmt_fold(acked, disk.entries);
+    uint64_t h = fmt_fold(acked, disk.changes * 2 + ended);
     for (size_t i = 0; i < pending_count; i++)
         h = fmt_fold(h, (uint64_t)(uintptr_t)pending[i].data * 2 + kept[i] + pending[i].at);
     if (seen_used * 2 >= seen_slots) {
@@ -529,9 +507,8 @@ static void take_output(const unsigned char *data, size_t len) {
     free(acks.at);
 }
 
-/* head is not a file to the model: put_head makes it. */
 static bool concerns_head(const struct trace_record *r) {
-    return r->file && r->type >= TRACE_WRITE && r->type <= TRACE_TRUNC && is_cache(r->file);
+    return r->type >= TRACE_WRITE && r->type <= TRACE_TRUNC && is_head(&live, r->file);
 }
 
 static void replay(const unsigned char *at, size_t len) {
@@ -551,7 +528,8 @@ static void replay(const unsigned char *at, size_t len) {
             sync_ends(&r);
         else if (!concerns_head(&r))
             add_change(&r, data);
-        if (cut % jobs == job && (cut / jobs + seed) % every == 0)
+        ended = at == end;
+        if (cut % jobs == job && (ended || (cut / jobs + seed) % every == 0))
             try_cut(cut);
     }
 }
@@ -569,7 +547,7 @@ static void run_job(const unsigned char *trace, size_t len) {
 int main(int argc, char **argv) {
     size_t len;
     int c;
-    while ((c = getopt(argc, argv, "a:ps:m:o:r:j:k:d:")) != -1) {
+    while ((c = getopt(argc, argv, "a:ps:m:o:r:j:k:d:c:")) != -1) {
         unsigned long n = optarg ? strtoul(optarg, NULL, 10) : 0;
         switch (c) {
         case 'a':
@@ -600,6 +578,9 @@ int main(int argc, char **argv) {
         case 'd':
             keep_dir = optarg;
             break;
+        case 'c':
+            checker = optarg;
+            break;
         default:
             return 2;
         }
@@ -614,10 +595,11 @@ int main(int argc, char **argv) {
     unsigned char *trace = slurp(argv[optind + 1], &len);
     if (!trace || !disk.image || shared == MAP_FAILED)
         die(argv[optind + 1]);
-    load_base(argv[optind], "", 0);
+    load_base(argv[optind], ROOT_DIRECTORY, 0);
+    live = disk.names;
     char path[CHECK_PATH];
     join(path, argv[optind + 2], "s");
-    if (read_store(path, ESDB_READ, &truth) < 0) {
+    if (!checker && read_store(path, ESDB_READ, &truth) < 0) {
         fprintf(stderr, "powerloss: %s\n", check_why);
         return 2;
     }

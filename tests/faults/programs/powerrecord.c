@@ -232,24 +232,53 @@ static void opened(struct thread *t, uint64_t fd, uint64_t flags) {
         emit(TRACE_TRUNC, f->id, 0, 0, "", 0);
 }
 
+/* If the file is `from` or lies below it, it is now found at `to`. */
+static bool follow_rename(struct file *f, const char *from, const char *to) {
+    char path[CHECK_PATH];
+    size_t len = strlen(from);
+    if (strncmp(f->path, from, len) != 0 || (f->path[len] != '/' && f->path[len] != '\0'))
+        return false;
+    snprintf(path, sizeof path, "%s%s", to, f->path + len);
+    memcpy(f->path, path, sizeof path);
+    return true;
+}
+
 static void renamed(const struct thread *t, const char *from, const char *to) {
     char both[2 * CHECK_PATH];
-    struct file *f = by_path(from), *gone = by_path(to);
-    if (!f)
-        return;
+    bool is_swap = t->call == SYS_renameat2 && (t->args[4] & RENAME_EXCHANGE);
+    struct file *gone = by_path(to);
     size_t n = strlen(from) + 1;
     memcpy(both, from, n);
     memcpy(both + n, to, strlen(to) + 1);
-    emit(TRACE_RENAME, f->id, 0, 0, both, n + strlen(to) + 1);
+    emit(is_swap ? TRACE_SWAP : TRACE_RENAME, 0, 0, 0, both, n + strlen(to) + 1);
     const char *suffix = getenv("POWER_KILL_RENAME");
     size_t len = strlen(to), end = suffix ? strlen(suffix) : len + 1;
     if (end <= len && strcmp(to + len - end, suffix) == 0) {
         unsetenv("POWER_KILL_RENAME");
         kill(t->pid, SIGKILL);
     }
-    if (gone && gone != f)
+    if (gone && !is_swap)
         gone->path[0] = '\0';
-    snprintf(f->path, sizeof f->path, "%s", to);
+    for (uint32_t i = 0; i < file_count; i++)
+        if (!follow_rename(&files[i], from, to) && is_swap)
+            follow_rename(&files[i], to, from);
+}
+
+static void linked(const char *from, const char *to) {
+    const struct file *f = from ? by_path(from) : NULL;
+    if (!f) {
+        fprintf(stderr, "powerrecord: %s: is a link to a file outside the root\n", to);
+        exit(2);
+    }
+    new_file(to, f->inode)->id = f->id;
+    emit(TRACE_CREATE, f->id, 0, 0, to, strlen(to) + 1);
+}
+
+static void unlinked(const char *path) {
+    struct file *f = by_path(path);
+    if (f)
+        f->path[0] = '\0';
+    emit(TRACE_UNLINK, 0, 0, 0, path, strlen(path) + 1);
 }
 
 static void changed_name(struct thread *t) {
@@ -263,16 +292,15 @@ static void changed_name(struct thread *t) {
     } else if (t->call == SYS_unlink || t->call == SYS_unlinkat) {
         from = t->call == SYS_unlink ? argument(t->pid, AT_FDCWD, t->args[0], a)
                                      : argument(t->pid, (int)t->args[0], t->args[1], a);
-        struct file *f = from ? by_path(from) : NULL;
-        if (f) {
-            emit(TRACE_UNLINK, f->id, 0, 0, from, strlen(from) + 1);
-            f->path[0] = '\0';
-        }
+        if (from)
+            unlinked(from);
     } else {
         bool plain = t->call == SYS_rename;
         from = argument(t->pid, plain ? AT_FDCWD : (int)t->args[0], t->args[plain ? 0 : 1], a);
         to = argument(t->pid, plain ? AT_FDCWD : (int)t->args[2], t->args[plain ? 1 : 3], b);
-        if (from && to)
+        if (to && t->call == SYS_linkat)
+            linked(from, to);
+        else if (from && to)
             renamed(t, from, to);
     }
 }
@@ -317,6 +345,7 @@ static void at_exit_of(struct thread *t, int64_t result) {
     case SYS_mkdirat:
     case SYS_unlink:
     case SYS_unlinkat:
+    case SYS_linkat:
     case SYS_rename:
     case SYS_renameat:
     case SYS_renameat2:
