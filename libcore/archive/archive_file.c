@@ -210,7 +210,12 @@ static int compare(esdb_archive *a, const char *key, const struct es_archive_man
         return es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists, and belongs to another store", a->where, key);
     if (*same && m->salts_digest[0] && !there.salts_digest[0]) /* from before proofs began, and to be replaced */
         return ESDB_ENOTFOUND;
-    return *same ? 0 : es_fail(err, ESDB_ECONFLICT, "%s/%s: already exists with different events", a->where, key);
+    if (*same)
+        return 0;
+    return es_fail(err, ESDB_ECONFLICT,
+                   "%s/%s: already exists with different events, as after a restore; move it away and keep it, or "
+                   "archive to another place",
+                   a->where, key);
 }
 
 /* Returns whether the existing file is only the beginning of the new one, as an interrupted command may leave it. */

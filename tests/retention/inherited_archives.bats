@@ -136,6 +136,22 @@ replace_original() {
     assert_output --partial cold/a/3-8.archive
 }
 
+@test "the scavenge names two ways past an archive of the lost history that has the name of its next one" {
+    ESDB_STORE=store night 2
+    esdb-stream set --max-count 2 --archive=cold '*'
+    add 3
+    run -9 esdb-scavenge -q
+    assert_output --regexp 'cold/a/3-7.archive: already exists.*move it away and keep it, or archive to another place'
+    cp -a copy second
+    mkdir other
+    esdb-stream set -S second --max-count 2 --archive=other '*'
+    assert_silent esdb-scavenge -q -S second
+    assert_equal "$(esdb-read -S second a --with-archive --strict | jq -r .event_id | xargs)" "$(echo {1,3}.{1..5})"
+    mv cold/a/3-7.archive .
+    assert_silent esdb-scavenge -q
+    assert_equal "$(esdb-read a --with-archive --strict | jq -r .event_id | xargs)" "$(echo {1,3}.{1..5})"
+}
+
 @test "the doctor does not advise moving an archive of the lost history that is the only copy of earlier events" {
     export ESDB_STORE=store
     position=$(esdb-read a -r -n 1 --jq .position)
