@@ -217,22 +217,25 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
         forget(r, SMALL8);
         uint64_t first_version = p->first_version;
         int rc = es_view_visible(r->db, &r->visible, p->segment, &r->view, err);
+        const bool is_sealed = rc == 0 && !r->view.live;
         if (rc == 0)
             rc = find_slot(r, p, err);
+        /* The stream's events may have been in the damaged part, or in a missing segment after this one. */
+        if (is_sealed && (rc == 0 || rc == ESDB_ENOTFOUND) && !r->told &&
+            es_segment_is_whole(r->db, r->view.seg, err) < 0) {
+            r->told = true; /* reopen the place */
+            r->place--;
+            return ESDB_ECORRUPT;
+        }
         if (rc == ESDB_ENOTFOUND)
             continue;
-        if (rc == 0 && !r->view.live) /* the directory may be older than the segment's index */
+        if (rc == 0 && is_sealed) /* the directory may be older than the segment's index */
             first_version = r->slot.first_version;
         else if (rc == 0) {
             struct fmt_event e;
             rc = es_view_read_at(&r->view, r->slot.newest, &r->window, &e, err);
             if (rc == 0)
                 first_version = e.version - (r->slot.count - 1);
-        }
-        if (rc == 0 && !r->view.live && !r->told && es_segment_is_whole(r->db, r->view.seg, err) < 0) {
-            r->told = true; /* reopen the place */
-            r->place--;
-            return ESDB_ECORRUPT;
         }
         if (rc < 0)
             return rc;

@@ -83,3 +83,34 @@ assert_right_or_fails() {
         esdb-read cut --with-archive --versions 2.. --log-time .data --since 2024-01-01 -c
     assert_output --regexp '(I/O|Input/output) error'
 }
+
+@test "a read that needs no damaged segment still reports a missing one" {
+    new_store rare --segment-size 64K
+    for n in 0 1 2 3; do
+        esdb-append -q -t Rare -d n=$n rare
+        seq -f %07000.0f 17 | esdb-append -q --lines -t Line --batch 1 filler
+    done
+    local logs=(rare/log/*.log) damaged missing options
+    local ways=('rare --from 15' 'rare -r -n 2' 'rare --versions 1..' 'r* --from 15' '--all -t Rare --from 15')
+    set -f
+    for options in "${ways[@]}"; do
+        # shellcheck disable=SC2086 # several options
+        esdb-read $options >"intact $options"
+    done
+    for damaged in "${logs[@]:0:2}"; do
+        for missing in "${logs[@]:2:${#logs[@]}-3}"; do
+            mv "$missing" away
+            head -c 64 "$damaged" >header
+            chmod u+w "$damaged"
+            head -c 64 /dev/zero | dd of="$damaged" conv=notrunc status=none
+            for options in "${ways[@]}"; do
+                echo "with $damaged damaged and $missing missing: $options"
+                # shellcheck disable=SC2086
+                run_split esdb-read $options
+                [ "$status" -eq 5 ] || assert_equal "$status $output" "0 $(<"intact $options")"
+            done
+            dd if=header of="$damaged" conv=notrunc status=none
+            mv away "$missing"
+        done
+    done
+}
