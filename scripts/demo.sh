@@ -140,6 +140,20 @@ wait_for_three_voters() {
     done
 }
 
+# leader_of NODE: prints the leader that it follows, or nothing during an election.
+leader_of() {
+    esdb-cluster status -S "./$1" --json | sed -n 's/.*"leader":"\([abc]\)".*/\1/p'
+}
+
+# wait_for_new_leader NODE OLD: an append would wait too, but would say so whenever the election needs a second round.
+wait_for_new_leader() {
+    local deadline=$((SECONDS + 60))
+    until [[ $(leader_of "$1") == [^"$2"] ]]; do
+        [ "$SECONDS" -lt "$deadline" ]
+        sleep 0.05
+    done
+}
+
 form_cluster() {
     local node
     run 'esdb-raftd --keygen a.key >a.pub'
@@ -163,11 +177,12 @@ show_cluster() {
     say '' 'Any node takes an append, and confirms it once two have it on disk:'
     run 'esdb-append -q -S ./c -t OrderPlaced -d total=12 order-1'
 
-    leader=$(esdb-cluster status -S ./c --json | sed 's/.*"leader":"\([abc]\)".*/\1/')
+    leader=$(leader_of c)
     say '' "The leader is $leader. Without it, the others elect a new one:"
     show "kill -KILL ${node_pids[$leader]}"
     kill_node "$leader"
     mapfile -t others < <(printf '%s\n' "${!node_pids[@]}" | sort)
+    wait_for_new_leader "${others[0]}" "$leader"
     run "esdb-append -q -S ./${others[0]} -t OrderPaid -d paid=true order-1"
     for node in "${others[@]}"; do
         run "esdb-read -S ./$node --consistent order-1 -o data" $'{"total":12}\n{"paid":true}'
