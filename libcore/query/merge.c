@@ -217,11 +217,12 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
         forget(r, SMALL8);
         uint64_t first_version = p->first_version;
         int rc = es_view_visible(r->db, &r->visible, p->segment, &r->view, err);
-        const bool is_sealed = rc == 0 && !r->view.live;
-        if (rc == 0)
+        const bool has_view = rc == 0;
+        if (has_view)
             rc = find_slot(r, p, err);
+        const bool has_table = has_view && !r->view.live; /* a look-up that meets damage leaves the live index */
         /* The stream's events may have been in the damaged part, or in a missing segment after this one. */
-        if (is_sealed && (rc == 0 || rc == ESDB_ENOTFOUND) && !r->told &&
+        if (has_table && (rc == 0 || rc == ESDB_ENOTFOUND) && !r->told &&
             es_segment_is_whole(r->db, r->view.seg, err) < 0) {
             r->told = true; /* reopen the place */
             r->place--;
@@ -229,7 +230,7 @@ static int next_place(struct es_stream_reader *r, struct esdb_error *err) {
         }
         if (rc == ESDB_ENOTFOUND)
             continue;
-        if (rc == 0 && is_sealed) /* the directory may be older than the segment's index */
+        if (rc == 0 && has_table) /* the directory may be older than the segment's index */
             first_version = r->slot.first_version;
         else if (rc == 0) {
             struct fmt_event e;

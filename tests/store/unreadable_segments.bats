@@ -114,3 +114,28 @@ assert_right_or_fails() {
         done
     done
 }
+
+@test "damage anywhere in a stream's newest event is reported, also if the active segment has no other" {
+    local earlier n active begin end offset
+    for earlier in 0 1; do
+        new_store "rare-$earlier" --segment-size 64K
+        esdb-append -q -t Rare -d n=0 rare
+        seq -f %07000.0f 17 | esdb-append -q --lines -t Line --batch 1 filler
+        [ $earlier -eq 0 ] || esdb-append -q -t Rare -d n=1 rare
+        esdb-append -q -t Line -d n=BEGIN filler
+        esdb-append -q -t Rare -d n=END rare
+        for n in 1 2 3; do esdb-append -q -t Line -d n=$n filler; done
+        esdb-read rare >intact
+        active=$(printf '%s\n' "rare-$earlier"/log/*.log | tail -n 1)
+        begin=$(grep -abo BEGIN "$active" | cut -d: -f1)
+        end=$(grep -abo END "$active" | cut -d: -f1)
+        cp "$active" original
+        for offset in $(seq "$begin" 4 "$end"); do
+            echo "after $earlier events, at offset $offset"
+            printf X | dd of="$active" bs=1 seek="$offset" conv=notrunc status=none
+            run_split esdb-read rare
+            [ "$status" -eq 5 ] || assert_equal "$status $output" "0 $(<intact)"
+            dd if=original of="$active" conv=notrunc status=none
+        done
+    done
+}
