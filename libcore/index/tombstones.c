@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/files/first_segment.h"
@@ -30,6 +31,8 @@ static int newest_in(struct es_view *v, struct esdb_text meta, uint64_t end_posi
         if (rc < 0 || v->seg->header.first_position + ordinal >= end_position)
             continue;
         rc = es_view_event(v, ordinal, &e, err);
+        if (rc == ESDB_ECORRUPT)
+            out->damaged_at = v->seg->header.first_position + ordinal;
         if (rc == 0 && out->meta_version < 0)
             out->meta_version = (int64_t)e.version;
         if (rc == 0 && fmt_tombstone_decode(&e, &l)) {
@@ -143,6 +146,7 @@ static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX
 /* Stores the tombstones of one $meta: stream. After damage, the known ones stay. */
 static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
                 const struct es_stream_tombstones *tombstones, struct esdb_error *err) {
+    l->doubt_end = MAX(l->doubt_end, tombstones->damaged_at);
     if (found == ESDB_ECORRUPT || found == ESDB_ENOTFOUND)
         return 0;
     if (found < 0)

@@ -23,6 +23,7 @@ struct es_stream_tombstones {
     bool closed;
     int64_t meta_version;    /* of the newest event in "$meta:STREAM", of whatever type; -1: none */
     struct esdb_text erased; /* ranges of erased versions (format/tombstone_record.h); points into the log */
+    uint64_t damaged_at;     /* after ESDB_ECORRUPT: the position of an unreadable event of that stream, or 0 */
 };
 
 /* Finds the tombstones of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that
@@ -79,6 +80,7 @@ struct es_tombstones {
     bool any;                 /* there is an event in a "$meta:" stream, whatever its contents */
     bool any_forgotten;       /* a permanently deleted stream is known by the hash of its name */
     struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
+    uint64_t doubt_end;       /* an event before this position may be hidden by a tombstone that cannot be read */
     size_t replaced_ranges;   /* in `erased`, to which no entry refers any more */
 };
 

@@ -630,16 +630,29 @@ static int stop_if_stuck(struct esdb_cursor *c, struct esdb_error *err) {
         c->db->path);
 }
 
+/* Returns ESDB_END, or once ESDB_ECORRUPT if a tombstone that cannot be read may hide events that were returned. A cursor meets
+ * that damage itself only if it scans as far as the tombstone. */
+static int end_or_doubt(struct esdb_cursor *c, struct esdb_error *err) {
+    const struct es_tombstones *t = c->present ? c->present : c->tombstones;
+    if (!t || t->damage.code == 0 || t->doubt_end <= c->from_position || c->explain.events == 0 || c->told_damage)
+        return ESDB_END;
+    c->told_damage = true;
+    return es_pass_on(err, ESDB_ECORRUPT, &t->damage);
+}
+
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
         es_cursor_enter(c, DONE);
         es_filter_warn(&c->filter);
-        return ESDB_END;
+        return end_or_doubt(c, err);
     }
     c->stepped = c->late_ms = 0;
     if (rc == 0)
         rc = next_visible(c, out, err);
+    c->told_damage |= rc == ESDB_ECORRUPT;
+    if (rc == ESDB_END)
+        rc = end_or_doubt(c, err);
     if (rc == ESDB_ECORRUPT && !c->upcaster) /* `stored` answers for itself */
         rc = stop_if_stuck(c, err);
     else

@@ -72,6 +72,7 @@ struct esdb_cursor {
     uint64_t seen;           /* everything before this position was considered (forwards) */
     uint64_t damage_skipped; /* by merges, key scans and backward scans, which move on before they report it */
     uint64_t damage_place;   /* if the last call reported damage, a checksum of where it ended; otherwise 0 */
+    bool told_damage;        /* a call has returned ESDB_ECORRUPT */
     struct es_merge merge;
     const char *merge_key; /* the name of the index that the merge may use */
     struct es_key_scan keys;

@@ -139,3 +139,24 @@ assert_right_or_fails() {
         done
     done
 }
+
+@test "events whose deletion is damaged are not shown in silence" {
+    new_store rare --segment-size 64K
+    esdb-append -q -t Rare -d n=0 kept
+    esdb-append -q -t Rare -d n=1 gone
+    seq -f %07000.0f 17 | esdb-append -q --lines -t Line --batch 1 filler
+    esdb-stream delete gone
+    esdb-append -q -t Line -d n=1 filler
+    local logs=(rare/log/*.log) name options
+    local active=${logs[-1]}
+    name=$(grep -abo '\$meta:gone' "$active" | cut -d: -f1)
+    printf X | dd of="$active" bs=1 seek=$((name + 20)) conv=notrunc status=none
+    for options in '-t Rare' '-t Rare -c' '-t Rare -r -n 1' '-n 2' '--to pos:5' '-c'; do
+        echo "$options"
+        # shellcheck disable=SC2086 # several options
+        run_split -5 esdb-read --all $options
+        assert_equal "$(grep -c "${active##*/}" <<<"$stderr")" 1
+    done
+    run -0 esdb-read --all --from pos:20 -c
+    assert_output 1
+}
