@@ -11,7 +11,6 @@
 
 static char separator; /* '\0': another format */
 static bool is_exact, omits_header, has_printed_header;
-static bool has_printed_piece;            /* of the current line */
 static struct es_buffer header, next_row; /* each cell is followed by a separator */
 
 /* ---- options ---- */
@@ -68,9 +67,10 @@ static bool needs_quotes(struct esdb_text text) {
 static char *begin_text(struct es_buffer *row, size_t len) {
     if (row == &next_row && row->len > ROW_PIECE) {
         cmd_csv_print_header();
-        cmd_out_plain(cmd_stdout(), cmd_buffer_text(row));
+        /* The last separator stays, so that an empty last cell does not look like an empty line. */
+        cmd_out_plain(cmd_stdout(), (struct esdb_text){cmd_buffer_text(row).at, row->len - 1});
         es_buffer_clear(row);
-        has_printed_piece = true;
+        es_buffer_add(row, &separator, 1);
     }
     return es_buffer_reserve(row, 2 * len + sizeof "\"'\",") == 0 ? row->chars + row->len : NULL;
 }
@@ -175,14 +175,13 @@ void cmd_csv_json(struct es_buffer *row, struct esdb_text json) {
 static void print_line(struct es_buffer *cells) {
     struct esdb_text line = cmd_buffer_text(cells);
 
-    if (line.len == 1 && !is_exact && !has_printed_piece) { /* most readers skip an empty line */
+    if (line.len == 1 && !is_exact) { /* most readers skip an empty line */
         cmd_out_text(cmd_stdout(), "\"\"\n");
     } else if (line.len > 0) {
         cells->chars[line.len - 1] = '\n';
         cmd_out_plain(cmd_stdout(), line);
     }
     es_buffer_clear(cells);
-    has_printed_piece = false;
 }
 
 void cmd_csv_clear_header(void) {
