@@ -139,15 +139,16 @@ bool sv_confirm(struct http_request *r) {
 }
 
 bool sv_check_node(struct http_request *r) {
-    struct http_handle *h = sv_exchange(r)->handle;
     struct esdb_error *err = sv_error();
 
-    if (es_monotonic_ms() - h->node_checked_ms < NODE_CHECK_MS)
-        return true;
     if (es_check_node(r->db, ES_NODE_SILENCE_MS, err) != 0)
         return sv_unavailable(r, "%s; nothing was written", err->text);
-    h->node_checked_ms = es_monotonic_ms();
+    sv_exchange(r)->handle->node_checked_ms = es_monotonic_ms();
     return true;
+}
+
+bool sv_node_was_just_checked(struct http_request *r) {
+    return es_monotonic_ms() - sv_exchange(r)->handle->node_checked_ms < NODE_CHECK_MS;
 }
 
 bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version) {

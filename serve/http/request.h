@@ -223,6 +223,10 @@ bool sv_confirm(struct http_request *r);
  * problem. */
 bool sv_check_node(struct http_request *r);
 
+/* On a worker: returns whether that check passed a moment ago. The daemon may have died since, so a request that would wait for it
+ * must not rely on this. */
+bool sv_node_was_just_checked(struct http_request *r);
+
 /* On a worker: finds the end of the log and, unless `stream` is NULL, its version there. False: the answer is a problem. */
 bool sv_find_end(struct http_request *r, uint64_t *end, const char *stream, int64_t *version);
 

@@ -102,6 +102,13 @@ static bool allow_batch(struct http_request *r, esdb_batch *b) {
     return is_allowed;
 }
 
+/* A batch that can be abandoned notices the loss of the daemon or the leader by itself. Any other would wait for their return. */
+static bool check_node(struct http_request *r) {
+    if (!sv_parameter(r, "at-once") || (sv_parameter(r, "abandon") && sv_node_was_just_checked(r)))
+        return true;
+    return sv_check_node(r);
+}
+
 static void decode(struct http_request *r) {
     struct es_append_request request = {0};
     struct esdb_error *err = sv_error();
@@ -110,8 +117,7 @@ static void decode(struct http_request *r) {
     if (rc == 0)
         rc = es_append_decode(r->body.at, r->body.len, &request, r->batch, err);
     es_buffer_release(&r->body);
-    if (sv_ok(r, rc) && allow_batch(r, r->batch) && (!sv_parameter(r, "at-once") || sv_check_node(r)) &&
-        check_history(r))
+    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_node(r) && check_history(r))
         sv_append(r, r->batch,
                   (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
                       (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |

@@ -94,6 +94,39 @@ deposit() {
     assert_equal "$(esdb-read -S b --consistent --timeout 1min s | jq .data.n | xargs)" '0 1'
 }
 
+is_frozen() {
+    ! grep -q '^State:.[^T]' "/proc/$1/task/"*/status
+}
+
+# bats test_tags=connection
+@test "a batch that cannot be repeated leaves a node that was well a moment ago" {
+    cluster_start a b c
+    serve a b
+    mkfifo input receipts
+    for signal in STOP KILL; do
+        unless_it_hangs esdb-append -S "${at[b]},${at[a]}" --timeout 1h $signal <input >receipts 3>&- &
+        appender=$!
+        exec 5>input 6<receipts
+        echo '{"event_type":"T","event_id":"first-'$signal'"}' >&5
+        read -r -u 6 receipt
+        if [ $signal = STOP ]; then
+            kill -STOP "${node_pid[b]}"
+            wait_for 60 is_frozen "${node_pid[b]}"
+        else
+            kill_node b
+        fi
+        echo '{"event_type":"T","event_id":"second-'$signal'"}' >&5
+        exec 5>&-
+        wait $appender
+        exec 6<&-
+        assert_equal "$(esdb-read -S a $signal | jq -r .event_id | xargs)" "first-$signal second-$signal"
+        if [ $signal = STOP ]; then
+            kill -CONT "${node_pid[b]}"
+            wait_for 60 healthy a
+        fi
+    done
+}
+
 # has_helpers PID COUNT
 has_helpers() {
     [ "$(wc -w <"/proc/$1/task/$1/children")" -eq "$2" ]
