@@ -288,7 +288,7 @@ spoil() {
 
 @test "advice about a daemon that does not answer works" {
     found a
-    kill -STOP "${node_pid[a]}"
+    freeze "${node_pid[a]}"
     wait_for 30 reports a unknown no_daemon
     kill -CONT "${node_pid[a]}"
     advised 'still running.*resume it'

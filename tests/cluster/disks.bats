@@ -371,7 +371,7 @@ scavenge_beside_slow_daemon() {
     wait_for 30 healthy a
     fill_disk "$1"
     pause_after /^rename 1 -P "$PWD/disk/c/log" esdb-scavenge -q -S c --compact-only
-    kill -STOP "${node_pid[c]}"
+    freeze "${node_pid[c]}"
     kill -CONT "$paused"
     sleep 4 # sleep: the daemon is this late
     refute has_ended "$paused"

@@ -39,7 +39,7 @@ answers() {
     mv c/store.yaml .
     wait_for 30 says 9 'c +failed +cannot read its store: .*store.yaml' health -S b
     mv store.yaml c
-    kill -STOP "${node_pid[c]}"
+    freeze "${node_pid[c]}"
     wait_for 30 says 9 'c +failed +is connected but not responding \([0-9]+ failed probes\)' health -S b
     kill_node c
     wait_for 30 says 9 '"node":"c","state":"failed","condition":"unreachable"' health --json -S b

@@ -105,7 +105,7 @@ freeze_b() {
     esdb-sub create work stream -S a
     append a 1
     wait_for 30 caught_up
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
 }
 
 @test "--if-free is silent when another node's claim comes first" {
@@ -161,7 +161,7 @@ freeze_b() {
     wait_for 30 has_ids on_c 1 1
     cut_off=$tail
     tail_on b on_b --wait --lease 30s
-    kill -STOP "${node_pid[c]}"
+    freeze "${node_pid[c]}"
     for ((i = 2; i < 40; i++)); do
         append a "$i"
         [ ! -s on_b ] || assert ended "$cut_off"
@@ -183,7 +183,7 @@ freeze_b() {
     tail_on a on_a
     wait_for 30 has_ids on_a 1 1
     stopped=$tail
-    kill -STOP "$stopped"
+    freeze "$stopped"
     tail_on b on_b --wait
     append a 2
     wait_for 30 has_ids on_b 2 2
@@ -213,7 +213,7 @@ freeze_b() {
     assert [ ! -s on_b ]
     append b 2
     wait_for 30 grep -q e2 on_a
-    kill -STOP "$program"
+    freeze "$program"
     append a 3
     wait_for 30 has_ids on_b 3 3
     kill -CONT "$program"

@@ -58,7 +58,7 @@ has_more_uncommitted() {
     sed -i "/name: b,/s/:${node_port[b]}/:$port/" a.yaml
     start_relay "$port" b
     start_nodes
-    kill -STOP "$relay"
+    freeze "$relay"
     start_append b
     wait_for 30 has_event a
     kill -KILL "$relay"
@@ -77,7 +77,7 @@ has_more_uncommitted() {
     frames=$(uncommitted a)
     start_append a
     wait_for 30 has_more_uncommitted a "$frames"
-    kill -STOP "${node_pid[a]}"
+    freeze "${node_pid[a]}"
     sed -i /^election_timeout/d b.yaml c.yaml
     start_node b
     start_node c
@@ -101,7 +101,7 @@ claims() {
     for id in e1 e2 e3; do esdb-append -S b -q --timeout 60s -t T --no-data --event-id $id stream; done
     esdb-sub create -S b reader stream
     wait_for 30 caught_up
-    kill -STOP "$relay"
+    freeze "$relay"
     esdb-tail -S b --name reader --limit 1 >delivered 3>&- 4>&- &
     append=$!
     claim=$(wait_for 30 eval 'claims | grep .')

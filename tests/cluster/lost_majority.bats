@@ -123,7 +123,7 @@ refused() {
     start_node b
     wait_for 30 status_has b 'leader none'
     refused a b,c 2 "something answers at 127.0.0.1:${node_port[b]}, an address of b"
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     refused a b,c 2 'an address of b, but hangs'
     kill_node b
     sed -i 's/^handshake_timeout:.*/handshake_timeout: 10s/' a.yaml b.original

@@ -227,7 +227,7 @@ term() {
     wait_for 30 has_roles b 'b=voter c=voter d=voter'
     put d 1
     kill_node a
-    kill -STOP "${node_pid[d]}"
+    freeze "${node_pid[d]}"
     start_node c
     wait_for 30 grep -q '"name":"d"' c/raft/book
     kill_node b

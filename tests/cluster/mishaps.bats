@@ -52,7 +52,7 @@ append_and_die() {
     relayed_cluster
     append b 1 -q
     echo '{"event_type":"T","event_id":"once"}' >event
-    kill -STOP "$relay"
+    freeze "$relay"
     append_and_die
     run esdb-append -S c --timeout 30s --idempotent stream <event
     assert_success

@@ -90,7 +90,7 @@ fill_disk() {
     run esdb-read -S c --wait-for "pos:$((position + 1))" --timeout 100ms --all
     assert_failure 6
     assert_output --partial "position $((position + 1)) does not exist yet; the next one is $((position + 1))"
-    kill -STOP "${node_pid[a]}"
+    freeze "${node_pid[a]}"
     run esdb-read -S b --consistent --count --all --timeout 30s
     assert_success
     kill_node c
@@ -189,7 +189,7 @@ fill_disk() {
 @test "an append that nobody answers in time: status 10, and the receipt says so" {
     cluster_start a b c
     append a 1 -q
-    kill -STOP "${node_pid[b]}" "${node_pid[c]}"
+    freeze "${node_pid[b]}" "${node_pid[c]}"
     run append a 2 --timeout 1s
     kill -CONT "${node_pid[b]}" "${node_pid[c]}"
     assert_failure 10

@@ -120,7 +120,7 @@ lose_disk() {
 @test "a node that has events which a rolled-back majority forgot stops, and both sides say split_brain" {
     election_timeout=10s cluster_start a b c
     kill_node c
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     cp -a b snapshot
     kill -CONT "${node_pid[b]}"
     put a 1

@@ -69,7 +69,7 @@ last_success() {
     with_replica
     start_server
     wait_for 30 answers 200 /health
-    kill -STOP "${node_pid[a]}"
+    freeze "${node_pid[a]}"
     wait_for 30 answers 503 /health
     admits_it 'no majority confirmed'
     kill -CONT "${node_pid[a]}"

@@ -202,7 +202,7 @@ while True:
     start group esdb-tail --name group --group piped --ack-every 1 --exec -- cat
     start served esdb-tail -S unix:socket --name served piped --ack-every 1 --exec -- cat
     for name in prints group served; do wait_for 60 eval "esdb-sub lag $name | jq_true '.lag == 0'"; done
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     echo second | tee piped.in >remote.in # the leader writes these, and cannot tell their outcome
     start late esdb-tail piped --consistent
     are_waiting piped remote late
@@ -255,7 +255,7 @@ while True:
     start relay python3 "$BATS_TEST_DIRNAME/hasty_relay.py" a/esdb.sock daemon.sock
     wait_for 60 grep -q listening relay.out
     import piped
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     echo second >piped.in
     are_waiting piped
     kill -CONT "${node_pid[b]}"

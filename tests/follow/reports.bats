@@ -134,7 +134,7 @@ delivered() {
     esdb-tail --name a s >first 2>&1 &
     holder=$!
     wait_for 30 test -s first
-    kill -STOP $holder
+    freeze $holder
     esdb-tail --name a --wait 2>errors &
     standby=$!
     wait_for 30 is_idle $standby

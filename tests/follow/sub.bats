@@ -144,7 +144,7 @@ made() { esdb-tail --name "$@" --once >/dev/null; }
     local tail=$! status=0
     wait_for 30 eval '[ "$(checkpoint a)" -ge 3 ]'
     wait_for 60 is_idle "$tail" # or it may be stopped with the append lock
-    kill -STOP "$tail"
+    freeze "$tail"
     esdb-sub remove --force a
     run esdb-tail --name a --all --once # makes it; the lock is the sleeper's
     assert_failure 6

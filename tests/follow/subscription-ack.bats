@@ -72,7 +72,7 @@ answered() {
     events 100 s | esdb-append -q
     coprocess s
     wait_for 30 lines_are out 100
-    kill -STOP "$tail"
+    freeze "$tail"
     seq 0 89 >&6
     kill -TERM "$tail"
     kill -CONT "$tail"

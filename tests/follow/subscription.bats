@@ -279,7 +279,7 @@ stand_by_during_change() {
     esdb-tail --name a s -t A --wait --once "${parts[@]}" "$@" >taken 2>refusal &
     standby=$!
     wait_until_polling "$standby"
-    kill -STOP "$standby"
+    freeze "$standby"
     kill "$holder"
     wait "$holder"
     esdb-tail --name a s -t "$saved" --change --once "${parts[@]}"
@@ -423,7 +423,7 @@ held_back() {
     tail=$!
     wait_for 20 has_lines 1
     jq=$(pgrep -x esdb-jq -P "$tail")
-    kill -STOP "$jq"
+    freeze "$jq"
     events 5 "$1" 1 | esdb-append -q
     outlast 2 "$tail"
     kill -9 "$tail"

@@ -144,7 +144,7 @@ released() {
     start_server
     follow got /streams/s
     wait_for 60 metric http_requests_waiting 1
-    kill -STOP "$SERVER"
+    freeze "$SERVER"
     events 4 s | esdb-append -q
     keep 1 s || true
     kill -CONT "$SERVER"
@@ -177,7 +177,7 @@ released() {
     CLIENTS+=($!)
     wait_for 60 metric http_requests_waiting 2
     wait_for 60 is_quiet "$SERVER" ${TWINS[SERVER]:+"${TWINS[SERVER]}"}
-    kill -STOP "$SERVER"
+    freeze "$SERVER"
     exchange restored
     kill -CONT "$SERVER"
     for file in got messages; do

@@ -152,7 +152,7 @@ in_background() {
     link feed 'pub-*' --jq .
     follow direct '/events?link=feed'
     wait_for 60 grep -q pub-1 direct
-    kill -STOP "$SERVER"
+    freeze "$SERVER"
     link feed 'secret-*' --jq .
     kill -CONT "$SERVER"
     wait_for 60 has_ended "${CLIENTS[0]}"

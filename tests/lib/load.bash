@@ -148,6 +148,17 @@ has_ended() {
     ! grep -q '^State:.[^Z]' "/proc/$1/status" 2>/dev/null
 }
 
+is_frozen() {
+    ! grep -qs '^State:.[^TtZX]' "/proc/$1/task/"*/status
+}
+
+# freeze PROCESS…: stops them until SIGCONT. After kill -STOP alone, their other threads can go on working for some milliseconds.
+freeze() {
+    local pid
+    kill -STOP "$@"
+    for pid; do wait_for 60 is_frozen "$pid"; done
+}
+
 # is_quiet PROCESS…: they have done all that they can do for now: each thread has ended, or sleeps and does not wake up between two
 # looks. A signal, a write to a pipe or an append wakes its receiver before it returns, so they have dealt with those too.
 # One grep takes both looks, because on a busy machine starting a second one can take longer than a daemon's shortest timer.

@@ -380,7 +380,7 @@ is_past_its_start() {
     local pid=$!
     exec 9>in
     helper=$(helper_of "$pid")
-    kill -STOP "$helper"
+    freeze "$helper"
     echo 1 >&9
     exec 9>&-
     wait "$pid" || status=$?

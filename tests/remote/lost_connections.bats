@@ -175,7 +175,7 @@ is_caught_up() {
     in_background pipe esdb-tail -S "$URL" s --name n --once --ack-every 100
     exec 4<pipe
     read -r <&4
-    kill -STOP "$CLIENT"
+    freeze "$CLIENT"
     esdb-stat -S "$URL" >/dev/null
     kill -KILL "$CLIENT"
     cat <&4 >out

@@ -84,7 +84,7 @@ deposit() {
     exec 5>input
     events 1 s >&5
     wait_for 60 has_lines receipts 1
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     events 1 s 1 >&5
     exec 5>&-
     wait_for 60 has_ended $appender
@@ -92,10 +92,6 @@ deposit() {
     kill -CONT "${node_pid[b]}"
     deposit b
     assert_equal "$(esdb-read -S b --consistent --timeout 1min s | jq .data.n | xargs)" '0 1'
-}
-
-is_frozen() {
-    ! grep -q '^State:.[^T]' "/proc/$1/task/"*/status
 }
 
 # bats test_tags=connection
@@ -110,8 +106,7 @@ is_frozen() {
         echo '{"event_type":"T","event_id":"first-'$signal'"}' >&5
         read -r -u 6 receipt
         if [ $signal = STOP ]; then
-            kill -STOP "${node_pid[b]}"
-            wait_for 60 is_frozen "${node_pid[b]}"
+            freeze "${node_pid[b]}"
         else
             kill_node b
         fi
@@ -141,7 +136,7 @@ has_helpers() {
     serve store
     servers=("${CLIENTS[@]}")
     for answers in 0 1; do
-        kill -STOP "${servers[@]}"
+        freeze "${servers[@]}"
         in_background reads esdb-tail -S "$first,${at[store]}" account --from start
         wait_for 60 has_helpers $! 2
         kill -CONT "${servers[answers]}"
@@ -216,7 +211,7 @@ runs_tools() {
     esdb-token keygen admin.key | xargs esdb-token -S a trust
     for name in revoked kept; do esdb-token -S a issue --key admin.key --allow 'stream/*=*' --allow 'snapshot/*=*' >$name; done
     wait_for 60 caught_up
-    kill -STOP "${node_pid[b]}"
+    freeze "${node_pid[b]}"
     esdb-token -S a revoke revoked
     send() {
         in_background "$1" curl -s -o /dev/null -w '%{http_code}\n' -H "Authorization: Bearer $(cat "$2")" -X "$3" "${@:5}" "$URL$4"

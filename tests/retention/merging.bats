@@ -140,7 +140,7 @@ empty_queue() {
     follower=$!
     nights 1 6
     wait_for 30 grep -q kept-6- got
-    kill -STOP "$follower"
+    freeze "$follower"
     nights 7 16
     kill -CONT "$follower"
     wait_for 30 grep -q kept-16- got

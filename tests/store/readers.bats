@@ -61,7 +61,7 @@ load ../lib/load
         esdb-tail a --from start >out 2>err 3>&- &
         follower=$!
         wait_for 30 grep -qs '"n":1' out
-        kill -STOP $follower
+        freeze $follower
         events "$count" a 3 | esdb-append -q --batch 1 -S older
         dd if=older/log/0000000000000001.log of=store/log/0000000000000001.log conv=notrunc status=none
         rm store/head
