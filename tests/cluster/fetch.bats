@@ -409,7 +409,7 @@ id_of() {
     assert_output --partial "b sent damaged data: c/fetch/$(basename "$victim" .log).part, offset"
     run esdb-verify -S c
     assert_success
-    same_frames a c
+    wait_for 30 same_frames a c # now that c has joined, the leader records that the cluster is formed
 }
 
 @test "a node that fetches loses its peer, and is stopped in the middle: it goes on with what it has" {
