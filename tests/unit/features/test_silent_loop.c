@@ -1,18 +1,34 @@
 /* The hint to a handler of --exec-loop that does not answer, with a clock that the handler sets. */
 #include "tests/unit/store_fixture.h"
 
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "libcore/consumer/follower.h"
 
-/* Replaces the C library's. The monotonic clock stands still, except for ten seconds when each of two files appears. */
+static time_t now_s = 1000;
+
+/* Replaces the C library's. The monotonic clock stands still, except in ppoll(). */
 int clock_gettime(clockid_t which, struct timespec *out) {
     if (which != CLOCK_MONOTONIC)
         return (int)syscall(SYS_clock_gettime, which, out);
-    *out = (struct timespec){.tv_sec = 1000 + 10 * (access("late", F_OK) == 0) + 10 * (access("later", F_OK) == 0)};
+    *out = (struct timespec){.tv_sec = now_s};
     return 0;
+}
+
+/* Likewise. Ten seconds pass when each of two files appears. A follower does not blame its handler for time between two polls. */
+int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeout, const sigset_t *mask) {
+    struct timespec left = timeout ? *timeout : (struct timespec){0}; /* the kernel changes it */
+    int ready = (int)syscall(SYS_ppoll, fds, count, timeout ? &left : NULL, mask, (size_t)NSIG / 8);
+    int saved = errno;
+
+    now_s = 1000 + 10 * (access("late", F_OK) == 0) + 10 * (access("later", F_OK) == 0);
+    errno = saved;
+    return ready;
 }
 
 static void take_hint(void *context, const char *text) {
