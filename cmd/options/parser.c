@@ -51,7 +51,7 @@ const struct es_option *cmd_find_option(const char *name) {
 /* Returns 0 for the oldest options, and a greater number for each later release. An abbreviation means the oldest that matches. */
 static unsigned char generation_of(unsigned flags) {
     static const unsigned releases[] = {ES_NEWER,     ES_SINCE_0_3, ES_SINCE_0_4, ES_SINCE_0_5, ES_SINCE_1_0,
-                                        ES_SINCE_1_1, ES_SINCE_1_2, ES_SINCE_1_3, ES_SINCE_1_4};
+                                        ES_SINCE_1_1, ES_SINCE_1_2, ES_SINCE_1_3, ES_SINCE_1_4, ES_SINCE_1_5};
     unsigned char generation = sizeof releases / sizeof *releases;
 
     while (generation > 0 && !(flags & releases[generation - 1]))

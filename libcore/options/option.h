@@ -15,7 +15,8 @@ enum es_option_flags {
     ES_SINCE_1_1 = 1 << 17, /* likewise, against all options of version 1.0 */
     ES_SINCE_1_2 = 1 << 18, /* likewise, against all options of version 1.1 */
     ES_SINCE_1_3 = 1 << 19, /* likewise, against all options of version 1.2 */
-    ES_SINCE_1_4 = 1 << 20, /* likewise, against all options of version 1.3: every new option gets this one */
+    ES_SINCE_1_4 = 1 << 20, /* likewise, against all options of version 1.3 */
+    ES_SINCE_1_5 = 1 << 21, /* likewise, against all options of version 1.4: every new option gets this one */
     ES_ONCE = 1 << 1,       /* a second one on the command line is an error */
 
     /* Its scope. Without one of these, it works only on a store's directory, and a server refuses it. An option that names a

@@ -4,6 +4,6 @@
 #define ES_REPLICA_PEER_PROTOCOL_H
 
 #define ES_PEER_PROTOCOL_1_0 6u /* the first release that knows archive policies and the expiry of archives */
-#define ES_PEER_PROTOCOL_CURRENT 10u
+#define ES_PEER_PROTOCOL_CURRENT 11u
 
 #endif
