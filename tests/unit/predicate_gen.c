@@ -480,7 +480,8 @@ void gen_expression(struct gen_text *out) {
 
 /* ---- programs ---- */
 
-/* In a form, P stands for a path, L for a literal, F for a function, T for a term and E for an expression. */
+/* In a form, P stands for a path, L for a literal, F for a function, N for a number, K for a key, T for a term and E for an
+ * expression. */
 static void add_form(struct gen_text *t, const char *form, int depth) {
     static const char *const simple[] = {"P", "P", "P", "P", "L", ".", ".data", ".version", ".event_type", ".data[]?"};
     static const char *const terms[] = {"P[]",
@@ -525,6 +526,13 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
                                         "(.data | .a.b |= T)",
                                         "(.data.total += T)",
                                         "del(.data.a, .data.b.a)",
+                                        "(.data[K] = T)",
+                                        "(.data | .[K].a |= T)",
+                                        "(.data[.event_type][K] += T)",
+                                        "del(.data[K])",
+                                        "del(.data.a, .data[K])",
+                                        "(-T)",
+                                        "{a: -T | T}",
                                         "(T | tojson | fromjson)",
                                         "([E] | sort)",
                                         "([E] | unique_by(T))",
@@ -562,8 +570,13 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
                                            "1.5",
                                            "0.10",
                                            "-3",
+                                           "-(.version + 2)",
+                                           "-(T | length + 2)",
                                            "(T | length)",
                                            "(T | if type == \"string\" then 7 else . end)"};
+    /* No large numbers, since libjq needs gigabytes for an array with such an index. */
+    static const char *const computed_keys[] = {".event_type", "T | tostring", "T | strings", "0 + 1",
+                                                "T | if type == \"number\" then \"a\" else . end"};
 
     for (; *form; form++) {
         if (*form == 'P')
@@ -574,6 +587,8 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
             add_function(t);
         else if (*form == 'N')
             add_form(t, PICK(operands), depth);
+        else if (*form == 'K')
+            add_form(t, PICK(computed_keys), depth);
         else if (*form == 'T')
             add_form(t, t->len > 300 || test_below(6) <= (uint32_t)depth ? PICK(simple) : PICK(terms), depth + 1);
         else if (*form == 'E')
@@ -586,6 +601,57 @@ static void add_form(struct gen_text *t, const char *form, int depth) {
 void gen_program(struct gen_text *out) {
     out->len = 0;
     add_form(out, "E", 0);
+}
+
+/* In a form, S stands for a place in the state, V for a value, and R for a reducer. */
+static void add_reducer_form(struct gen_text *t, const char *form) {
+    static const char *const places[] = {".total",
+                                         ".items",
+                                         ".a.b",
+                                         ".[$event.data.name]",
+                                         ".a[$event.event_type]",
+                                         ".[$event.event_type][$event.data.name]",
+                                         ".[V | tostring]",
+                                         ".[.name // \"b\"]"};
+    static const char *const values[] = {"$event.data.total", "$event.data.total", "-$event.data.total",
+                                         "$event.data.name",  "$event.data.items", "$event.data",
+                                         "$event.version",    "(S // 0)",          "-(S // 1)",
+                                         "($state | length)", "(V + V)",           "[V]",
+                                         "{name: V}",         "(V == V)",          "0.10",
+                                         "($event | T)"};
+    static const char *const reducers[] = {"S = V",
+                                           "S += V",
+                                           "S += $event.data.total",
+                                           "S -= $event.data.total",
+                                           "S |= (. // 1) / 3",
+                                           "S |= . + V",
+                                           "del(S)",
+                                           "del(S, S)",
+                                           ". + V",
+                                           ". + {(V | tostring): V}",
+                                           "R | R",
+                                           "R | R",
+                                           "V as $v | S = $v",
+                                           "(R)? // .",
+                                           "if V > 1 then R else R end"};
+
+    for (; *form; form++) {
+        if (*form == 'S')
+            add_reducer_form(t, t->len > 300 ? places[0] : PICK(places));
+        else if (*form == 'V')
+            add_reducer_form(t, t->len > 300 ? values[0] : PICK(values));
+        else if (*form == 'R')
+            add_reducer_form(t, t->len > 300 ? reducers[0] : PICK(reducers));
+        else if (*form == 'T')
+            add_form(t, "T", 0);
+        else
+            gen_add(t, (char[]){*form, '\0'});
+    }
+}
+
+void gen_reducer(struct gen_text *out) {
+    out->len = 0;
+    add_reducer_form(out, "R");
 }
 
 void gen_broken(void (*generate)(struct gen_text *out), struct gen_text *out) {

@@ -22,6 +22,9 @@ void gen_expression(struct gen_text *out);
 /* A random program that also computes, constructs, formats and iterates. */
 void gen_program(struct gen_text *out);
 
+/* A random program for a fold: it computes the next state from `.` and $event. */
+void gen_reducer(struct gen_text *out);
+
 /* One of these, often with a syntax error: a token dropped, duplicated or swapped. */
 void gen_broken(void (*generate)(struct gen_text *out), struct gen_text *out);
 

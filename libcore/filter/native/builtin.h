@@ -47,7 +47,7 @@ es_function es_fn_sort, es_fn_unique, es_fn_min, es_fn_max;
 es_function es_fn_has, es_fn_keys, es_fn_to_entries, es_fn_from_entries, es_fn_merge;
 
 /* number.c */
-es_function es_fn_floor, es_fn_ceil, es_fn_round;
+es_function es_fn_negate, es_fn_floor, es_fn_ceil, es_fn_round;
 
 /* dates.c */
 es_function es_fn_strftime, es_fn_fromdate;

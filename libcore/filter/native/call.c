@@ -49,9 +49,10 @@ static struct es_node *lower_in(struct es_lowering *l, enum es_node_kind kind, s
     return es_lower_node(l, kind, es_node_list(list));
 }
 
+/* Only a single path may compute its keys, because a second one would compute them from what the first has left. */
 static struct es_node *lower_del(struct es_lowering *l, enum es_node_kind kind, struct es_node *list) {
     for (const struct es_node *part = es_node_list(list); part; part = part->next)
-        if (part->kind == ES_NODE_DOT || !es_node_is_path(part))
+        if (part->kind == ES_NODE_DOT || !es_node_is_path(part, list->kind != ES_NODE_COMMA))
             return es_lower_refuse(l);
     return es_lower_node(l, kind, es_node_list(list));
 }

@@ -98,7 +98,7 @@ static struct es_node *lower_comparison(struct es_lowering *l, const struct es_s
 
 static struct es_node *lower_assignment(struct es_lowering *l, const struct es_syntax *s) {
     struct es_node *path = es_lower(l, s->first);
-    if (!es_node_is_path(path) || s->count > 2 || fmt_text_is(s->last->sign, "//="))
+    if (!es_node_is_path(path, true) || s->count > 2 || fmt_text_is(s->last->sign, "//="))
         return es_lower_refuse(l);
     struct es_node *n = es_lower_pair(l, ES_NODE_ASSIGN, path, es_lower(l, s->last));
     n->sign = *s->last->sign.at;

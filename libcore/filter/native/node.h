@@ -118,9 +118,9 @@ static inline bool es_node_is_text(const struct es_node *n) {
     return n->kind == ES_NODE_LITERAL && n->value.kind == ES_STRING && !n->value.stored;
 }
 
-/* Returns whether a node is `.`, or only takes members of it, as .a.b does. */
-static inline bool es_node_is_path(const struct es_node *n) {
-    while (n->kind == ES_NODE_MEMBER)
+/* Returns whether a node is `.`, or only takes members of it, as .a.b does, or .a[$key] if that is allowed. */
+static inline bool es_node_is_path(const struct es_node *n, bool may_compute_keys) {
+    while (n->kind == ES_NODE_MEMBER || (may_compute_keys && n->kind == ES_NODE_LOOKUP))
         n = n->child;
     return n->kind == ES_NODE_DOT;
 }

@@ -137,6 +137,19 @@ struct esdb_text es_number_compute(const struct es_value *a, char sign, const st
     }
 }
 
+/* jq 1.8 keeps the digits of a number that it negates, as in -1.10, and gives 0 no sign. Earlier versions compute with a double.
+ * So the result is certain only for another number than 0, whose digits are those that its double is printed with. */
+bool es_fn_negate(struct es_run *r, struct es_value *v, const struct es_value *argument) {
+    char room[ES_DOUBLE_ROOM];
+    enum es_numbers any_version = ES_NUMBERS_OTHER;
+    double x;
+    if (!es_number_to_double(argument, &x) || x == 0 || !es_number_as_printed(argument, &any_version, room).at)
+        return false;
+    struct esdb_text text = print_double(-x, room);
+    struct es_value_printer p = r->room;
+    return text.at && es_print_bytes(&p, text) && es_run_keep(r, &p, v);
+}
+
 /* ---- rounding ---- */
 
 enum rounding { DOWN, UP, NEAREST };

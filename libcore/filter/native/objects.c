@@ -132,9 +132,13 @@ bool es_fn_from_entries(struct es_run *r, struct es_value *v, const struct es_va
  * since the members would be on the stack while the operands are evaluated. */
 static __attribute__((noinline)) bool set_path(struct es_run *r, const struct es_node *path, struct es_value value,
                                                struct es_value *root) {
-    for (; path->kind == ES_NODE_MEMBER; path = path->child) {
+    for (; path->kind != ES_NODE_DOT; path = path->child) {
         struct es_value parent, key = es_value_of_text(path->value.text.at, path->value.text.len);
         struct members m;
+        if (path->kind == ES_NODE_LOOKUP)
+            es_eval(r, path->child->next, root, &key);
+        if (key.kind != ES_STRING)
+            return false;
         es_eval(r, path->child, root, &parent);
         if (parent.kind == ES_NULL && value.kind == ES_EMPTY)
             return true;

@@ -4,6 +4,7 @@
 #include "format/text/json.h"
 #include "format/text/json_path.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/native/builtin.h"
 #include "libcore/filter/native/lower.h"
 #include "libcore/filter/native/print.h"
 
@@ -34,16 +35,26 @@ static struct es_node *lower_number(struct es_lowering *l, struct esdb_text digi
     return n;
 }
 
-static struct es_node *lower_negation(struct es_lowering *l, const struct es_syntax *operand) {
-    struct esdb_text digits = operand->name;
+static struct es_node *lower_negative_number(struct es_lowering *l, struct esdb_text digits) {
     char *text = es_lower_alloc(l, digits.len + 1);
-    if (!text || operand->kind != ES_SYNTAX_NUMBER || operand->question_marks > 0)
+    if (!text)
         return es_lower_refuse(l);
     struct es_node *n = lower_number(l, digits);
     memcpy(mempcpy(text, "-", 1), digits.at, digits.len);
     n->value.text = (struct esdb_text){text, digits.len + 1};
     n->value.integer = -n->value.integer;
     n->value.negated = true;
+    return n;
+}
+
+static struct es_node *lower_negation(struct es_lowering *l, const struct es_syntax *operand) {
+    static const struct es_builtin negate = {"-", 1, .function = es_fn_negate};
+    if (!es_syntax_is_term(operand))
+        return es_lower_refuse(l);
+    if (operand->kind == ES_SYNTAX_NUMBER)
+        return lower_negative_number(l, operand->name);
+    struct es_node *n = es_lower_node(l, ES_NODE_CALL, es_lower_nested(l, operand));
+    n->builtin = &negate;
     return n;
 }
 

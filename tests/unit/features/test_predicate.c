@@ -295,7 +295,7 @@ static const char *const others[] = {
     "1 / 0",
     ".data[0] += 1",
     ".data.a / -2 * 2",
-    "-.data.a",
+    "-.data.a * 2",
     "...a",
     ".data.a[1.5:2]",
     "if .a then 1 end",

@@ -14,7 +14,7 @@
 #include "libcore/filter/native/predicate.h"
 
 #define DEFAULT_PAIRS 24000u
-#define PROGRAMS 50 /* compiled into one: libjq takes long for any */
+#define PROGRAMS 60 /* compiled into one: libjq takes long for any */
 #define EVENTS 80
 
 static bool is_filtering = true; /* filters do not check that an event is compact JSON */
@@ -224,6 +224,8 @@ static void numbers_are_computed_and_printed_as_in_libjq(void **state) {
                                            ".data[] | .[0] * .[1]",
                                            ".data[] | .[0] / .[1]",
                                            ".data[] | .[0] % .[1]",
+                                           "-.data[][0]",
+                                           ".data[] | -(.[0] + .[1]) == -.[0] - .[1]",
                                            "[.data[][0] * 1] | .[0]",
                                            ".data[] | .[0] * 1 == .[0]"};
     struct counts counts = {0};
@@ -343,6 +345,11 @@ static void built_ins_are_those_of_libjq(void **state) {
         ".a += $b",
         "del(.a, .b.a)",
         "del(.a) | .a = 1",
+        "select($b | type != \"number\" or . * . < 5) | .[$b] = 1",
+        "select($b | type != \"number\" or . * . < 5) | .a[$b] |= [.]",
+        "select([$b, .b] | all(type != \"number\" or . * . < 5)) | .[$b][.b] += 1",
+        "select($b | type != \"number\" or . * . < 5) | del(.[$b]), del(.a[$b])",
+        "-.",
         "{a: 1, ($b): .}",
         "..",
         "if . then $b else -0 end",
