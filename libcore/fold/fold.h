@@ -89,6 +89,13 @@ struct es_fold_window {
     size_t whole_size; /* of the events before they were pruned */
 };
 
+/* A reducer as long as it does without libjq. */
+struct es_fold_native {
+    struct es_predicate *program; /* owned; NULL: libjq gets all further events */
+    struct es_buffer input, room;
+    size_t input_size; /* of all states and events that it has read */
+};
+
 struct esdb_fold {
     enum esdb_fold_kind kind;
     unsigned flags;
@@ -104,6 +111,7 @@ struct esdb_fold {
     struct es_mixed_types mixed_types; /* by the predicate */
     struct es_jq_queue jq;
     struct es_fold_window filling, sent; /* reducing: see fold_reduce.c */
+    struct es_fold_native native;        /* reducing */
     struct es_pruner *pruner;            /* reducing; owned */
     struct es_buffer wrapped;            /* reducing: the program as jq gets it */
     struct es_fold_archive archive;

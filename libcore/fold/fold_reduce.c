@@ -1,20 +1,31 @@
 /* fold_reduce.c: computes states with a jq program. Events are collected in a window; then each state is sent to the
  * helper with its pruned events, as one line (see jq_wire.h), and returned. The helper keeps no state. If the
  * program fails for such a line, its events are sent one by one to find the one that causes the failure.
- * The next window is filled while the helper works, and is sent once the states have come back. */
+ * The next window is filled while the helper works, and is sent once the states have come back.
+ *
+ * Starting libjq takes longer than all the rest of a short fold, so the native evaluator gets the first events. At its first doubt,
+ * or after NATIVE_INPUT_MAX bytes, libjq continues from the unchanged state and gets all later events. So only libjq reports failures. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/text/encoding.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/filter/jq_transform.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
+#include "libcore/os/tiny_sizes.h"
 
 #define WINDOW_SIZE (1u << 20)
+
+/* The native evaluator reads the whole state again for each event. It reads this much in less time than libjq takes to start. */
+#define NATIVE_INPUT_MAX ES_SIZE(1u << 20, ES_TINY_JQ_BATCHES, 200)
+#define NATIVE_ROOM (256u << 10) /* for the values that a program makes; libjq does an event that needs more */
 
 /* ---- numbers ---- */
 
@@ -50,8 +61,9 @@ static bool is_too_deep(struct esdb_text json) {
 
 /* ---- the program ---- */
 
-static int wrap(struct esdb_text program, struct es_buffer *out) {
-    es_buffer_add_string(out, "input as $event | ");
+/* `beginning` is jq code that defines $event and outputs the state. */
+static int wrap(const char *beginning, struct esdb_text program, struct es_buffer *out) {
+    es_buffer_add_string(out, beginning);
     if (fmt_text_find(program, FMT_TEXT("$state"))) /* a second name for the state makes jq copy it */
         es_buffer_add_string(out, ". as $state | ");
     es_buffer_add_string(out, "(\n");
@@ -86,6 +98,21 @@ static bool may_reach_out(struct esdb_text program) {
     return lowest < 0;
 }
 
+/* Leaves f->native.program NULL if the program has no native form. A mistake in it is left for libjq to explain. */
+static void compile_natively(esdb_fold *f) {
+    struct es_buffer text = {0};
+    if (wrap(".data.event as $event | .data.state | ", f->program, &text) == 0)
+        (void)es_predicate_compile(es_buffer_text(&text), &f->native.program, NULL);
+    es_buffer_release(&text);
+}
+
+static void release_native(struct es_fold_native *n) {
+    es_predicate_close(n->program);
+    n->program = NULL;
+    es_buffer_release(&n->input);
+    es_buffer_release(&n->room);
+}
+
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     struct esdb_error why = {0};
     if (fmt_space(f->program.at, f->program.len) == f->program.len)
@@ -94,23 +121,61 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     f->pruner = es_pruner_open(f->program, ES_JQ_REDUCES);
-    rc = f->pruner ? wrap(f->program, &f->wrapped) : -ENOMEM;
+    rc = f->pruner ? wrap("input as $event | ", f->program, &f->wrapped) : -ENOMEM;
     f->jq.program = es_buffer_text(&f->wrapped);
     f->jq.options.transform = true;
     f->jq.options.reduces = true;
-    rc = rc < 0 ? es_fail(&why, rc, "fold") : es_jq_queue_start(&f->jq, &why);
+    if (rc < 0)
+        return es_fail(err, rc, "fold");
+    compile_natively(f);
+    rc = f->native.program ? 0 : es_jq_queue_start(&f->jq, &why);
     if (rc == ESDB_EUSAGE)
         compile_alone(f, err);
     return es_pass_on(err, rc, &why);
 }
 
 void es_fold_reduce_release(esdb_fold *f) {
+    release_native(&f->native);
     es_pruner_close(f->pruner);
     es_buffer_release(&f->wrapped);
     es_buffer_release(&f->filling.items);
     es_buffer_release(&f->filling.json);
     es_buffer_release(&f->sent.items);
     es_buffer_release(&f->sent.json);
+}
+
+/* ---- without libjq ---- */
+
+/* Returns the program's only output. Absent: libjq must do this event. */
+static struct esdb_text evaluate_natively(esdb_fold *f, const struct es_fold_state *s, struct esdb_text event) {
+    static _Atomic enum es_numbers numbers; /* for all folds, or a server would start a helper for each */
+    struct es_fold_native *n = &f->native;
+    n->input_size += s->json.len + event.len;
+    if (n->input_size > NATIVE_INPUT_MAX)
+        return fmt_text(NULL);
+    es_buffer_clear(&n->input);
+    es_put_object(&n->input, NULL);
+    es_fold_put(&n->input, "state", f, s, false);
+    es_put_json(&n->input, "event", event);
+    es_put_end(&n->input);
+    if (n->input.failed || es_buffer_reserve(&n->room, NATIVE_ROOM) < 0)
+        return fmt_text(NULL);
+
+    const struct esdb_event both = {.data = es_buffer_text(&n->input)};
+    struct esdb_text lines = es_jq_print_natively(n->program, &numbers, &both, n->room.chars, NATIVE_ROOM, NULL);
+    if (lines.len == 0 || memchr(lines.at, '\n', lines.len - 1))
+        return fmt_text(NULL);
+    return (struct esdb_text){lines.at, lines.len - 1};
+}
+
+/* Returns false, with the state unchanged, if libjq must do this event. */
+static bool reduce_natively(esdb_fold *f, struct es_fold_state *s, struct esdb_text event) {
+    struct esdb_text next = evaluate_natively(f, s, event);
+    if (!next.at || is_too_deep(next) || es_fold_inexact(next, true).at || es_buffer_reserve(&s->json, next.len) < 0)
+        return false;
+    es_buffer_clear(&s->json);
+    es_buffer_add_text(&s->json, next);
+    return true;
 }
 
 /* ---- the windows ---- */
@@ -272,10 +337,18 @@ int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e,
     if (es_pruner_put(f->pruner, e, ES_JQ_SEPARATOR, &w->json) < 0)
         return es_fail(err, -ENOMEM, "fold");
     item.len = (uint32_t)(w->json.len - item.at - 1); /* without the newline */
-    struct esdb_text inexact = find_inexact(e, (struct esdb_text){w->json.chars + item.at, item.len});
+    struct esdb_text pruned = {w->json.chars + item.at, item.len}, inexact = find_inexact(e, pruned);
     if (inexact.at) {
         w->json.len = item.at;
         return refuse_inexact(f, e, inexact, err);
+    }
+    if (f->native.program) {
+        assert(item.at == 0); /* no earlier event waits for libjq */
+        if (reduce_natively(f, &f->state[state], pruned)) {
+            w->json.len = 0;
+            return 0;
+        }
+        release_native(&f->native);
     }
     if (es_buffer_add(&w->items, &item, sizeof item) < 0)
         return es_fail(err, -ENOMEM, "fold");
