@@ -6,7 +6,7 @@
  *   fold_warning.c why a result may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
- *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): events wait in a window, the state goes along with each batch
+ *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): natively at first; for libjq, events wait in a window, and the state goes along
  *   fold_count.c   jq expressions (ESDB_FOLD_COUNT): those that have no native form wait likewise
  *   tagged.h       tagged values (ESDB_FOLD_TAGGED) */
 #ifndef ES_FOLD_H
