@@ -4,9 +4,11 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -81,4 +83,17 @@ void cmd_notify_alive(int *timeout_ms) {
     }
     if ((uint64_t)*timeout_ms > to.next_ms - now)
         *timeout_ms = (int)(to.next_ms - now);
+}
+
+bool cmd_prints_to_journal(void) {
+    const char *journal = getenv("JOURNAL_STREAM");
+    char output[48];
+    struct stat status;
+
+    if (cmd_is_served())
+        return cmd_client_variable("TO_JOURNAL") != NULL;
+    if (!journal || fstat(STDOUT_FILENO, &status) != 0)
+        return false;
+    snprintf(output, sizeof output, "%llu:%llu", (unsigned long long)status.st_dev, (unsigned long long)status.st_ino);
+    return strcmp(output, journal) == 0;
 }

@@ -25,11 +25,16 @@ static int report(int rc, const struct esdb_error *err) {
 
 /* ---- the service manager ---- */
 
-static void notify_alive(struct tail *t, int *timeout_ms) {
+/* Only after a signal: the service may be a script that goes on when this run has ended. */
+static void notify_if_stopped(struct tail *t) {
     if (cmd_stopped && !t->is_stopping && !cmd_lease_has_lapsed()) {
         cmd_notify("STOPPING=1");
         t->is_stopping = true;
     }
+}
+
+static void notify_alive(struct tail *t, int *timeout_ms) {
+    notify_if_stopped(t);
     cmd_notify_alive(timeout_ms);
 }
 
@@ -159,6 +164,20 @@ static void prepare_to_move(struct tail *t, esdb_subscription *held) {
     t->may_leave = cmd_tail_leave_with_node(t->db);
 }
 
+/* A drop-in without its quotes leaves a unit without its command, and the events then count as handled once they are printed. */
+static void warn_of_journal(const struct tail *t, esdb_subscription *held) {
+    struct esdb_subscription_info info;
+
+    if (t->executes || t->acks_by_stdin || t->pull || t->o.is_dry_run || cmd_output_given() || !cmd_output_is_plain())
+        return;
+    if (cmd_prints_to_journal() && esdb_subscription_info(held, &info, NULL) == 0)
+        es_warn(
+            ES_WARN_JOURNAL_OUTPUT,
+            "%s has no command, so its events are only printed to the journal; if you want that, add --output json; "
+            "otherwise stop it, check its settings and their quotes, and run: esdb-sub seek %s pos:%llu",
+            t->name, ES_SHELL_OPERAND(t->name), (unsigned long long)info.position);
+}
+
 static int follow(struct tail *t, struct es_follower *f) {
     esdb_selector *selector;
 
@@ -167,6 +186,7 @@ static int follow(struct tail *t, struct es_follower *f) {
         es_warn_of_foreign_names(esdb_selector_query(selector));
         esdb_selector_close(selector);
     }
+    warn_of_journal(t, es_follower_state(f).sub);
     outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_send_history(t->db, 0);
@@ -180,8 +200,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     t->has_parked |= end.parked > 0;
     if (status == 0 && (t->has_parked || end.has_stopped))
         status = ES_EXIT_EVENTS_FAILED;
-    if (!t->is_stopping && !cmd_lease_has_lapsed())
-        cmd_notify("STOPPING=1");
+    notify_if_stopped(t);
 
     struct esdb_explain read;
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # esdb-tail --name as a service: its notifications to the service manager (sd_notify), and the units.
 load ../lib/load
+load ../lib/http
 
 setup() {
     esdb_setup
@@ -97,6 +98,7 @@ count_of() { grep -c "$1" heard || true; }
     WATCHDOG_USEC=300000 esdb-tail --name a s --ack stdin >out <in 3>&- &
     exec 4>in
     wait_for 20 hears WATCHDOG=1
+    kill "$!"
     exec 4>&-
     wait_for 20 hears STOPPING=1
     : >heard
@@ -151,4 +153,54 @@ count_of() { grep -c "$1" heard || true; }
         "$PWD/esdb-tail-once@mailer.timer"
     assert_success
     refute_output --partial "$PWD"
+}
+
+@test "a run that ends by itself does not say that the service is stopping" {
+    listen "$PWD/notify"
+    esdb-append -q -t T --no-data s
+    esdb-tail --name first --once s >out
+    esdb-tail --name second --once s --exec -- true
+    wait_for 20 is_ready_twice
+    esdb-tail --name last s >out 3>&- &
+    wait_for 20 hears "^$! READY=1"
+    run -1 hears STOPPING=1
+}
+
+is_ready_twice() { [ "$(count_of READY=1)" = 2 ]; }
+
+# in_unit ARGUMENT...: runs esdb-tail with the file journal as the stream to the journal, and keeps its messages in the file said.
+in_unit() {
+    : >journal
+    JOURNAL_STREAM=$(stat -c %d:%i journal) esdb-tail --once "$@" >>journal 2>said
+}
+
+@test "a subscription that only prints to the journal warns, and says how to get its events back" {
+    events 2 s | esdb-append -q
+    esdb-tail --name mailer --once s >out
+    events 3 s | esdb-append -q
+    in_unit --name mailer --strict
+    assert_equal "$(wc -l <journal)" 3
+    assert_file_contains said '\[journal-output\]$'
+    eval "$(sed 's/.*and run: //; s/ \[journal-output\]$//' said)"
+    assert_equal "$(esdb-tail --name mailer --once)" "$(<journal)"
+}
+
+@test "it also warns by address" {
+    esdb-append -q -t T --no-data s
+    start_server
+    in_unit -S "$URL" --name mailer s
+    assert_file_contains said 'esdb-sub seek mailer pos:0 \[journal-output\]$'
+}
+
+@test "a command, a format, another output and a follower without a name get no such warning" {
+    local n=0 choice
+    esdb-append -q -t T --no-data s
+    for choice in '--exec -- cat' '--output json' '--fields position' '--jq .' --dry-run; do
+        # shellcheck disable=SC2086 # several words
+        in_unit --name "sub-$((++n))" s $choice
+        assert_file_empty said
+    done
+    in_unit s
+    assert_file_empty said
+    JOURNAL_STREAM=$(stat -c %d:%i journal) assert_empty_stderr esdb-tail --once --name other s
 }
