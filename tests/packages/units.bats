@@ -55,6 +55,21 @@ finds() {
     done
 }
 
+# reads_settings KIND INSTANCE: prints the files of settings that the unit finds. systemd takes their names for patterns.
+reads_settings() {
+    local pattern
+    passed "$1" "$2" EnvironmentFile >patterns
+    while read -r pattern; do compgen -G "${pattern#-/etc/esdb/}" || true; done <patterns
+}
+
+@test "a unit with an escaped instance reads the file of settings that the manual names" {
+    touch tail-send-mail.env tail-sendx2dmail.env doctor-srv-myx2dshop.env
+    assert_equal "$(reads_settings tail 'send\x2dmail' | xargs)" 'tail-send-mail.env tail-sendx2dmail.env'
+    assert_equal "$(reads_settings tail-once 'send\x2dmail' | xargs)" 'tail-send-mail.env tail-sendx2dmail.env'
+    assert_equal "$(reads_settings tail send-mail)" tail-send-mail.env
+    assert_equal "$(reads_settings doctor 'srv-my\x2dshop')" doctor-srv-myx2dshop.env
+}
+
 @test "a unit whose tool ends its own children sends SIGTERM to the tool alone" {
     needs_built esdb-httpd
     for kind in tail tail-once link httpd; do
@@ -69,6 +84,7 @@ finds() {
         package=$(grep -Eo 'esdb-(httpd|raftd)@' <<<"${unit##*/}" || echo esdb)
         while read -r program; do
             [[ $program != @PREFIX@/bin/* ]] || { [ -x "$BUILD_DIR/bin/${program##*/}" ] && continue; }
+            [ "$program" != -+/bin/sh ] || continue
             assert_equal "$program" /bin/kill
             sed -n "/^Package: ${package%@}\$/,/^\$/p" "$REPO/packaging/debian/control" | grep -q '^Depends:.* procps'
         done < <(sed -En 's/^Exec[A-Za-z]*="?([^ "]*).*/\1/p' "$unit")
@@ -105,7 +121,7 @@ seconds() {
 # Puts the units, and the files that the manual shows, into the directory units.
 units_by_the_manual() {
     local unit
-    mkdir -p units/esdb-{backup@orders,raftd@orders,}.service.d
+    mkdir -p units/esdb-{backup@orders,raftd@orders,tail@mailer,}.service.d
     for unit in "$REPO"/packaging/systemd/esdb-*; do
         sed "s|@PREFIX@/bin|$BUILD_DIR/bin|" "$unit" >"units/${unit##*/}"
     done
