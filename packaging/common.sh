@@ -102,3 +102,18 @@ copy_locale() {
     done
     die 'needs the locale C.UTF-8'
 }
+
+# copy_manual DIRECTORY: the README, the guides, and the specifications and examples to which they refer. A link to any other
+# file of the source tree becomes that file's path.
+copy_manual() {
+    local file link target
+    local files=(README.md CHANGELOG.md SECURITY.md docs/*/* format/{FORMAT,ARCHIVE,TARGET}.md replicate/WIRE.md packaging/etc/*
+        packaging/kubernetes/{,*/}*.yaml)
+    for file in "${files[@]}"; do install -D -m 644 "$file" "$1/$file"; done
+    while IFS=: read -r file link; do
+        target=$(realpath -m -s --relative-to=. "$(dirname "$file")/${link%%#*}")
+        [ -e "$1/$target" ] ||
+            sed -i -z -E -e "s|\[\`?($link\|$target)\`?\]\($link\)|\`$target\` in the source tree|g" \
+                -e "s|\[([^][]*)\]\($link\)|\1 (\`$target\` in the source tree)|g" "$1/$file"
+    done < <(grep -H -o -P --include='*.md' '\]\(\K[^):]+(?=\))' "${files[@]}" | sort -u)
+}

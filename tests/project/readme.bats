@@ -122,6 +122,16 @@ broken_links() {
     assert_output ''
 }
 
+@test "links resolve in the copy of the manual that the packages install" {
+    (cd "$REPO" && BUILD=$BUILD_DIR VERSION=0 SOURCE_DATE_EPOCH=0 OUT=$OLDPWD/out bash -c '. packaging/common.sh && copy_manual "$OUT/manual"')
+    cd out/manual
+    assert_file_exist format/FORMAT.md
+    assert_file_contains docs/reference/architecture.md '`scripts/layers` in the source tree lists'
+    # shellcheck disable=SC2046 # the names have no spaces
+    broken_links $(find . -name '*.md' -printf '%P\n') >../found
+    run -1 grep -v '^README.md: no link to ' ../found
+}
+
 @test "a broken link is detected" {
     mkdir docs
     printf '# Top\n[a](docs/a.md) [b](docs/b.md)\n' >README.md
