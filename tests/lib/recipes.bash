@@ -63,17 +63,16 @@ assert_imported() {
 # the file "numbers", as the server has them.
 export_through_trouble() {
     local name=$1 client=$2 code
-    local only_batches='[[ $* != *table=* ]] || exec "$real" "$@"' # to-postgres first looks at its table
     events 50 a | esdb-append -q
     for code in '"$real" "$@" && kill -KILL $PPID' 'kill -KILL $PPID'; do
-        wrap "$client" "$only_batches; $code"
+        wrap "$client" "$code"
         run -137 unless_it_hangs env PATH="$WRAPPED" "to-$name" --once --batch 20
     done
     unless_it_hangs "to-$name" --once
 
     server_down
     events 49 a 50 | esdb-append -q
-    wrap "$client" "$only_batches"'; "$real" "$@" || { touch failed; exit 1; }'
+    wrap "$client" '"$real" "$@" || { touch failed; exit 1; }'
     PATH=$WRAPPED "to-$name" --once --backoff 100ms --backoff-max 1s 3>&- &
     EXPORTER=$!
     wait_for 60 test -e failed
@@ -90,4 +89,17 @@ export_through_trouble() {
     unless_it_hangs "to-$name" --once
     received >exported
     jq .data.n exported >numbers
+}
+
+# export_chosen_events NAME FIELDS: refuses output without the fields that it needs, and then exports the streams of a pattern.
+export_chosen_events() {
+    local format
+    { events 2 order-1 && events 1 log 2 && events 1 order-2 3; } | esdb-append -q
+    for format in --output=cloudevents --output=data --output=csv --fields=data --jq='{stream_id: .x, position: .x, event_id: .x}'; do
+        run -124 unless_it_hangs "to-$1" --once 'order-*' "$format"
+        assert_output --partial 'change --output, --fields or --jq'
+    done
+    unless_it_hangs "to-$1" 'order-*' --once --fields "$2,data"
+    received >exported
+    assert_equal "$(jq .data.n exported | sort | xargs)" '0 1 3'
 }

@@ -30,6 +30,7 @@ setup() {
     recipes_setup
     new_broker
     export BROKERS TOPIC=events HOME=$PWD
+    IMPORTED='events-*'
     unset KCAT_CONFIG KAFKACAT_CONFIG
 }
 
@@ -84,7 +85,7 @@ teardown() {
     events 50 a | esdb-append -q
     switch_broker slow
     # shellcheck disable=SC2016 # the wrapper expands its own variables
-    wrap kcat 'timeout --preserve-status 1 "$real" "$@"'
+    wrap kcat 'timeout --preserve-status 1 "$real" "$@"' # sleep: the moment at which it is stopped
     run -123 unless_it_hangs env PATH="$WRAPPED" to-kafka --once --retries 0 --batch 1
     assert_output --partial 'Kafka has not confirmed all events'
 }
@@ -191,4 +192,35 @@ partition_has() {
     partition_has 0
     TOPIC=other run -4 unless_it_hangs from-kafka
     assert_output --partial 'from-kafka: other: Broker: Unknown topic'
+}
+
+@test "the export takes a pattern of streams, and refuses output that lacks the fields which it needs" {
+    export_chosen_events kafka stream_id
+}
+
+@test "the import asks the broker not to create a topic" {
+    # shellcheck disable=SC2016 # the wrapper expands its own variables
+    wrap kcat 'echo "$*" >>calls; exec "$real" "$@"'
+    unless_it_hangs env PATH="$WRAPPED" from-kafka
+    run -0 grep -e ' -L ' calls
+    assert_output --partial allow.auto.create.topics=false
+}
+
+# The mock broker keeps 5 MB of a partition.
+overflow() {
+    local n
+    for n in $(seq 12); do printf '%0600000d\n' "$n" | unless_it_hangs kcat -b "$BROKERS" -t "$TOPIC" -P -p "$1"; done
+}
+
+@test "the import fails if a partition that was empty at the last run has lost messages, but a first run is silent" {
+    assert_silent unless_it_hangs from-kafka
+    assert_silent unless_it_hangs from-kafka
+    assert_equal "$(esdb-read gaps-kafka-events-1 --count)" 1
+    overflow 1
+    run -1 unless_it_hangs from-kafka
+    assert_output --partial 'partition 1 has lost the offsets 0 to '
+    eval "${output##*run: }"
+    assert_silent unless_it_hangs from-kafka
+    assert_equal "$(esdb-read events-1 --reverse -n 1 --jq .data.offset)" 11
+    RESUME=other assert_silent unless_it_hangs from-kafka
 }

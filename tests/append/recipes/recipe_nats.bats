@@ -196,3 +196,22 @@ for line in server:
     NATS_STREAM=ORDERS ./from-nats
     IMPORTED=orders assert_imported 3 '.data.payload | fromjson | .data.n'
 }
+
+@test "the export takes a pattern of streams, and refuses output that lacks the fields which it needs" {
+    jetstream create EVENTS events
+    export_chosen_events nats position,event_id
+}
+
+@test "the import warns of removed messages although it had found none before, but a first run is silent" {
+    jetstream create EVENTS events
+    assert_silent from-nats
+    assert_silent from-nats
+    assert_equal "$(esdb-read gaps-nats --count)" 1
+    publish 0 4
+    ask PURGE '{"seq":4}'
+    run -0 from-nats
+    assert_output 'EVENTS: messages 1 to 3 were removed'
+    assert_silent from-nats
+    assert_equal "$(esdb-read events --count)" 2
+    RESUME=other assert_silent from-nats
+}

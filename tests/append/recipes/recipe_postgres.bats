@@ -67,7 +67,7 @@ rows() {
 }
 
 @test "each event is exported once and unchanged, through kills and crashes of the server" {
-    export_through_trouble postgres psql
+    export_through_trouble postgres bash
     assert_equal "$(<numbers)" "$(seq 0 99)"
     local data='["a\\b\n\"é\", \u0001", 9007199254740993]'
     esdb-append -q odd <<<"{\"event_type\":\"A\",\"data\":$data}"
@@ -249,4 +249,13 @@ move_by_dump() {
     sql -c 'DROP TABLE outbox, events'
     create-tables
     postgres_tool pg_dump -s -t outbox -t events | grep -v '^\\' | diff old.sql -
+}
+
+@test "the export takes a pattern of streams, and refuses output that lacks the fields which it needs" {
+    export_chosen_events postgres position,event_id
+}
+
+@test "a failure of psql does not have the status of two imports that overlap" {
+    OUTBOX_TABLE=missing run -1 from-postgres
+    assert_output --partial 'does not exist'
 }
