@@ -99,6 +99,7 @@ imports() {
     import
     cp app.log app.log.1
     echo lost >>app.log
+    # sleep: the import is stopped while it waits for the rotation to end, or earlier.
     run -124 timeout 0.5 esdb-append -q --lines -t Line --resume app --files 'app.log*' app
     echo 2001 >app.log
     imports {1..2001}

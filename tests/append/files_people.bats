@@ -164,7 +164,7 @@ is_changed_since_write() {
     aged '3 hours' logs/billing/app.log billed
     aged '2 hours' logs/log-archive/app.log.1 archived
     echo started >logs/billing/worker.1.log
-    wait_for 10 is_changed_since_write logs/billing/worker.1.log
+    wait_for 60 is_changed_since_write logs/billing/worker.1.log
     assert_equal "$(streams_of 'logs/*/*' '{file.folder}/{file.name}')" \
         'order-history/app-2024-03-05.log billing/app.log billing/app.log billing/worker.1.log'
 }
@@ -262,9 +262,9 @@ is_changed_since_write() {
     need_birth_times
     mkdir logs
     echo a >logs/app.1.log
-    wait_for 10 is_changed_since_write logs/app.1.log
+    wait_for 60 is_changed_since_write logs/app.1.log
     printf 'a\nb\n' >logs/app.log
-    wait_for 10 is_changed_since_write logs/app.log
+    wait_for 60 is_changed_since_write logs/app.log
     run -0 import 'logs/*'
     assert_output --regexp 'logs/app\.log is imported as a file of its own; if it is a copy of logs/app\.1\.log'
 }

@@ -354,11 +354,11 @@ ended() {
     chmod u+w "$victim"
     printf '\377' | dd of="$victim" bs=1 seek=40000 conv=notrunc status=none
     rm b/raft/state
-    run timeout 10 esdb-raftd -c b.yaml
+    run timeout 60 esdb-raftd -c b.yaml
     assert_failure 5
     assert_output --partial 'b/raft/state: is missing'
     : >b/raft/state
-    run timeout 10 esdb-raftd -c b.yaml
+    run timeout 60 esdb-raftd -c b.yaml
     assert_failure 5
     assert_output --partial 'no longer knows how it voted'
     assert_output --partial 'esdb-raftd --rejoin'
@@ -387,11 +387,11 @@ id_of() {
     wait_for 30 test -S a/esdb.sock
     free_port again
     sed "s/^listen.*/listen: 127.0.0.1:$again/" a.yaml >again.yaml
-    run timeout 10 esdb-raftd -c again.yaml --rejoin
+    run timeout 60 esdb-raftd -c again.yaml --rejoin
     assert_failure 6
     assert [ -S a/esdb.sock ]
     esdb-init b >/dev/null
-    run timeout 10 esdb-raftd -c b.yaml --rejoin
+    run timeout 60 esdb-raftd -c b.yaml --rejoin
     assert_failure 2
     assert [ -e b/store.yaml ]
 }

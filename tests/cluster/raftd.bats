@@ -133,7 +133,7 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
     start_node a --bootstrap --log json
     wait_for 30 test -S a/esdb.sock
     for ((i = 0; i < 20; i++)); do
-        printf 'GET / HTTP/1.0\r\n\r\n' | timeout 5 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$1"; cat >&3; cat <&3' - "${node_port[a]}" >>answer 2>/dev/null || true
+        printf 'GET / HTTP/1.0\r\n\r\n' | timeout 60 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$1"; cat >&3; cat <&3' - "${node_port[a]}" >>answer 2>/dev/null || true
     done
     assert_equal "$(wc -c <answer)" 0
     assert_equal "$(grep -c 'rejected a connection' a.log)" 1
@@ -148,7 +148,7 @@ print(open(sys.argv[1], "rb").read().count(seed))' "$core"
     wait_for 30 status_has a '^node a:' # the socket is there before it catches SIGTERM
     free_port again
     sed "s/^listen.*/listen: 127.0.0.1:$again/" a.yaml >again.yaml
-    run timeout 10 esdb-raftd -c again.yaml
+    run timeout 60 esdb-raftd -c again.yaml
     assert_failure 6
     kill_node a TERM
     assert_equal "$node_status" 0

@@ -161,11 +161,16 @@ origin() {
     new_store
     user 'defaults: {timeout: 1ms}'
     esdb-read --all --count
-    run timeout 4 esdb-read --all --wait-for pos:9
+    run unless_it_hangs esdb-read --all --wait-for pos:9
     assert_failure 6
     user 'defaults: {timeout: 1h}'
     run timeout 60 esdb-read --all --wait-for pos:9 --timeout 1ms
     assert_failure 6
+    esdb-read --all --wait-for pos:0 --count >count 3>&- &
+    outlast 6 $! # the default is 5 s
+    esdb-append -q -t T --no-data s
+    wait $!
+    assert_equal "$(<count)" 1
 }
 
 @test "a store's timeout overrides the default, but not the environment or an option" {

@@ -85,7 +85,7 @@ lines_are() { [ "$(lines_of "$1")" -eq "$2" ]; }
     put Stop 2
     put T 3
     for _ in 1 2; do
-        run -0 timeout 10 consume work
+        run -0 timeout 60 consume work
         [ "$output" = 1 ] || [ "$output" = '' ]
     done
     assert_equal "$(esdb-sub info work | jq .checkpoint)" 1

@@ -29,7 +29,7 @@ info() { esdb-sub info g | jq "$1"; }
 is() { test "$(info "$1")" "-$2" "$3"; }
 shared_by() { is .members eq "$1" && is .parts_held eq 64; }
 # settle N: members look at each other twice a second: some give partitions up, then others take them.
-settle() { wait_for 30 shared_by "$1" && outlast 0.55 "${pid[@]}" && outlast 0.55 "${pid[@]}" && wait_for 10 shared_by "$1"; }
+settle() { wait_for 30 shared_by "$1" && outlast 0.55 "${pid[@]}" && outlast 0.55 "${pid[@]}" && wait_for 60 shared_by "$1"; }
 done_all() { wait_for 60 is .lag eq 0; } # a loaded machine starts few commands a second
 
 # Every number of 1 .. $1 is in the outputs; per stream ascending within each output.

@@ -71,7 +71,6 @@ stops_at_rounding() {
 @test "no progress is saved past an event that --jq has rounded" {
     local program='{version, n: (.data.n + 1)}'
     add 1 9007199254740993 3
-    [[ $(esdb-read s --jq "$program" 2>&1) == *rounded-number* ]] || skip 'this libjq keeps large numbers'
     start_server
     each_form stops_at_rounding --jq "$program"
 }

@@ -181,6 +181,7 @@ A='{"event_type":"A"}'
 
 @test "a request with more parameters than libmicrohttpd can hold does not keep the server from ending" {
     start_server
+    # sleep: the request may never be answered.
     curl -gs -m 1 -o /dev/null "$URL/events?limit=1$(printf '&a=%.0s' $(seq 3000))" || true
     expect 200 GET /health
     stop_server

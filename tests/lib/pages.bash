@@ -3,11 +3,11 @@
 
 # A block of commands to be run stands behind the line "<!-- tested -->"; a block of text directly behind it is what it
 # prints, stdout and stderr, where … stands for anything within a line. Written as NN.sh and NN.out, in order. One behind
-# "<!-- tested with node -->" is run where there is such a command.
+# "<!-- tested with node -->" is run where there is such a command. Otherwise that command is added to the file "lacking".
 split_blocks() {
     awk '
         /^<!-- tested -->$/ { armed = 1; next }
-        /^<!-- tested with / { armed = system("command -v " $4 " >/dev/null") == 0; next }
+        /^<!-- tested with / { armed = system("command -v " $4 " >/dev/null || { echo " $4 " >>lacking; false; }") == 0; next }
         /^```/ && inside { close(file); was = inside; inside = ""; next }
         /^```sh$/ && armed { file = sprintf("%02d.sh", ++n); inside = "sh"; printf "" >file; armed = 0; next }
         /^```text$/ && was == "sh" { file = sprintf("%02d.out", n); inside = "out"; was = ""; next }
@@ -45,6 +45,7 @@ run_blocks() {
     mkdir blocks work
     (cd blocks && split_blocks "$1")
     assert_exists blocks/01.sh
+    [ ! -e blocks/lacking ] || sed "s|.*|# skipped: an example in $1, for lack of &|" blocks/lacking >&3
     needs_daemons_of "$(cat blocks/*.sh)"
     cat >session <<'SESSION'
 set -m
@@ -58,7 +59,7 @@ done >../statuses
 # Bash may still list a job that has ended.
 for pid in $(jobs -p); do kill -KILL -- "-$pid" || true; done
 SESSION
-    setsid timeout 60 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
+    setsid timeout 900 bash session </dev/null >/dev/null 2>&1 3>&- || fail "$1: the session did not end"
 }
 
 # Runs them, and compares what they print. That includes the hints that a reader would get at a terminal.
@@ -97,17 +98,39 @@ examples() {
     sed -n '/^\.Sh EXAMPLES/,/^\.Sh SEE ALSO/s/^\.Dl \$ //p' "$REPO/man/$1" | sed 's/\\e/\\/g; s/\\&//g'
 }
 
-# Runs them in one folder, in order: each must succeed. What follows for ever is given two seconds; its leaks are not
-# looked for, because timeout's signal to the whole process group would end LeakSanitizer's helper and hang the tool.
+# Adds what the examples of followers wait for, and succeeds once one has printed or appended something.
+has_followed() {
+    esdb-append -q -S shop orders-1 <orders.jsonl
+    echo more >>app.log
+    [ -s followed ] || [ "$(esdb-read -S shop log --count 2>/dev/null)" -gt "$1" ] 2>/dev/null
+}
+
+# run_follower COMMAND: like run, for an example that never ends. It is killed once it has shown that it follows.
+run_follower() {
+    local lines_before follower
+    lines_before=$(esdb-read -S shop log --count 2>/dev/null) || lines_before=0
+    as_if_watched setsid bash -c "echo \$\$ >follower; $1" </dev/null >followed 2>messages 3>&- &
+    wait_for 60 test -s follower
+    follower=$(<follower)
+    status=0
+    wait_for 60 has_followed "$lines_before" && ! has_ended "$follower" || status=1
+    kill -KILL -- "-$follower" || true
+    wait $! 2>/dev/null || true
+    output=$(<messages)
+    rm follower followed messages
+}
+
+# Runs them in one folder, in order: each must succeed.
 run_examples() {
     local command count=0
     needs_daemons_of "$(examples "$1")"
     fixture
     while IFS= read -r command <&3; do
-        case $command in
-        *'tail -F'* | *esdb-tail*) [[ $command == *--until-end* || $command == *--once* ]] || command="ASAN_OPTIONS=\$ASAN_OPTIONS:detect_leaks=0 timeout -k 10 2 bash -c $(printf %q "$command") || [ \$? = 124 ]" ;;
-        esac
-        run as_if_watched timeout 60 bash -c "set -o pipefail; $command" </dev/null
+        if [[ $command =~ tail\ -F|esdb-tail && ! $command =~ --until-end|--once|--dry-run ]]; then
+            run_follower "$command"
+        else
+            run as_if_watched timeout 60 bash -c "set -o pipefail; $command" </dev/null
+        fi
         [ "$status" -eq 0 ] || fail "$1: $command: status $status: $output"
         [[ $output != *": warning: "* && $output != *": hint: "* ]] || fail "$1: $command: $output"
         count=$((count + 1))

@@ -7,8 +7,9 @@ load ../lib/pages
 PATH=$BATS_TEST_DIRNAME/bin:$PATH
 
 pytest() {
-    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python3 -m pytest -q --capture=sys -p pytest_libesdb -p no:cacheprovider \
-        -W error::pytest.PytestUnraisableExceptionWarning --basetemp "$PWD/pytest" "$BATS_TEST_DIRNAME/$1"
+    PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python3 -m pytest -q -rfEs --capture=sys -p pytest_libesdb -p no:cacheprovider \
+        -W error::pytest.PytestUnraisableExceptionWarning --basetemp "$PWD/pytest" "$BATS_TEST_DIRNAME/$1" >report || { cat report; return 1; }
+    sed -n 's/^SKIPPED /# skipped: /p' report >&3
 }
 
 # bats test_tags=quick

@@ -68,7 +68,7 @@ become_limited() {
     needs_root
     local user=$((200000 + $$ % 100000))
     as_user=(setpriv --reuid "$user" --regid "$user" --clear-groups)
-    "${as_user[@]}" env esdb-read --version >/dev/null || skip 'another user cannot run the tools'
+    "${as_user[@]}" test -x "$BUILD_DIR/bin/esdb-read" || skip 'another user cannot reach the build directory'
     chown -R "$user" .
 }
 

@@ -411,7 +411,7 @@ small_segments() {
     cp "$BUILD_DIR"/bin/esdb-{read,tail,append} .
     open_to_others
     chmod -R go-w store && chmod -R go+rX store
-    as_nobody ./esdb-read --all --count >/dev/null 2>&1 || skip 'nobody cannot get here'
+    as_nobody test -x "$PWD/esdb-read" || skip 'another user cannot reach this directory'
     find store -type f -exec sha256sum {} + | sort >before
     run as_nobody ./esdb-read --all --count
     assert_output 9

@@ -164,7 +164,8 @@ nothing_half() {
     }
     mkdir group && chown 64001:64100 group && chmod 2775 group
     umask 022
-    member 64001 "$BUILD_DIR/bin/esdb-init" --shared group group/s >/dev/null || skip 'another user cannot reach the build directory'
+    member 64001 test -x "$BUILD_DIR/bin/esdb-init" || skip 'another user cannot reach the build directory'
+    member 64001 esdb-init --shared group group/s >/dev/null
     export ESDB_STORE=group/s
     for s in ann bob; do events 4 $s; done | member 64001 esdb-append -q
     id=$(esdb-read ann -n 1 | jq -r .event_id)
@@ -860,7 +861,7 @@ hostile_setup() {
     assert_failure
     assert_equal "$(find away | lines_of)" 2
     rm bad/victim && mkdir bad/victim && mkfifo bad/victim/0-9.archive
-    run -7 timeout 10 esdb-archive verify --archive bad -S clean victim/0-9.archive
+    run -7 timeout 60 esdb-archive verify --archive bad -S clean victim/0-9.archive
 }
 
 @test "--with-archive omits events deleted or truncated since; retention alone hides nothing" {

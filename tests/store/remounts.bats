@@ -243,7 +243,7 @@ recovers_on() {
         esdb-read -S volume/a --all --count >count 3>&- &
     local reader=$!
     while kill -0 "$reader" 2>/dev/null; do
-        timeout 0.5 esdb-append -q -S volume/a -t Late --no-data late 2>/dev/null 3>&- &
+        timeout 0.5 esdb-append -q -S volume/a -t Late --no-data late 2>/dev/null 3>&- & # sleep: they need not succeed
         sleep 0.05 # sleep: the pace of the appends
     done
     wait "$reader"

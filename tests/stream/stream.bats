@@ -178,14 +178,11 @@ names() {
     assert_output --regexp 'versions +0\.\.2'
 }
 
-@test "the first line is printed immediately" {
-    mkfifo pipe
-    seq 1 20000 | awk '{printf "{\"stream_id\":\"z-%d\",\"event_type\":\"T\"}\n", $1}' | esdb-append -q
-    esdb-stream list >pipe &
-    reader=$!
-    run unless_it_hangs head -n 1 pipe
-    assert_output --partial 'a*b'
-    wait "$reader" || true
+@test "the first line is written by itself, without a wait before it" {
+    seq 1 2000 | awk '{printf "{\"stream_id\":\"z-%d\",\"event_type\":\"T\"}\n", $1}' | esdb-append -q
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -o calls -e trace='write,writev,/sleep' esdb-stream list >list
+    assert_regex "$(head -n 1 calls)" "^writev?\(1, .* = $(head -n 1 list | wc -c)\$"
+    [ "$(lines_of list)" -gt 2000 ]
 }
 
 @test "usage errors are named" {

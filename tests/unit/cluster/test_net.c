@@ -34,14 +34,17 @@ struct node {
 static uv_loop_t loop;
 static struct node node[3];
 static int closed;
+static _Atomic unsigned unknown_names; /* how often the resolver was asked for none.example */
 
 /* The resolver for these tests: two.example has an IPv6 address with no listener, and 127.0.0.1; never.example gets
  * no reply; none.example does not exist. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out) {
     int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
-    if (strcmp(host, "none.example") == 0)
+    if (strcmp(host, "none.example") == 0) {
+        unknown_names++;
         return EAI_NONAME;
+    }
     if (strcmp(host, "never.example") == 0) {
         sleep(3600);
         return EAI_AGAIN;
@@ -93,7 +96,8 @@ static void done(void *context) {
 static void configure(int i) {
     struct node *n = &node[i];
     memset(n, 0, sizeof *n);
-    n->config = (struct rd_config){.handshake_timeout_ms = 200, .connections_max = 16, .send_buffer_bytes = 16 << 20};
+    n->config =
+        (struct rd_config){.handshake_timeout_ms = TEST_HOUR_MS, .connections_max = 16, .send_buffer_bytes = 16 << 20};
     snprintf(n->config.node, sizeof n->config.node, "n%d", i);
     memcpy(n->config.store_id, "the same for all", 16);
     snprintf(n->config.listen.host, sizeof n->config.listen.host, "127.0.0.1");
@@ -154,22 +158,18 @@ static void end(int count) {
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void late(uv_timer_t *t) {
-    *(bool *)t->data = true;
+/* Runs the loop until `counter` is at least n. */
+static void run_until(const unsigned *counter, unsigned n) {
+    test_must_not_hang();
+    while (*counter < n)
+        uv_run(&loop, UV_RUN_ONCE);
+    test_did_not_hang();
 }
 
-/* Runs the loop until `counter` is at least n, or two seconds have passed. */
-static bool run_until(const unsigned *counter, unsigned n) {
-    bool is_late = false;
-    uv_timer_t timer;
-    uv_timer_init(&loop, &timer);
-    timer.data = &is_late;
-    uv_timer_start(&timer, late, 2000, 0);
-    while (*counter < n && !is_late)
-        uv_run(&loop, UV_RUN_ONCE);
-    uv_close((uv_handle_t *)&timer, NULL);
-    uv_run(&loop, UV_RUN_NOWAIT);
-    return *counter >= n;
+static struct rd_net_counts counts_of(int i) {
+    struct rd_net_counts counts;
+    rd_net_get_counts(node[i].net, &counts);
+    return counts;
 }
 
 static uint64_t send_text(int from, int to, size_t len, unsigned type, bool *sent) {
@@ -198,18 +198,18 @@ static void test_messages(void **state) {
     for (int i = 0; i < 3; i++)
         open_node(i);
     for (int i = 0; i < 3; i++)
-        assert_true(run_until(&node[i].ups, 2));
+        run_until(&node[i].ups, 2);
     for (size_t i = 0; i < sizeof size / sizeof size[0]; i++) {
         sum += send_text(0, 1, size[i], TYPE, &sent);
         assert_true(sent);
-        assert_true(run_until(&node[1].messages, (unsigned)i + 1));
+        run_until(&node[1].messages, (unsigned)i + 1);
         assert_int_equal(node[1].last_len, size[i] + REP_MESSAGE_HEAD);
     }
     assert_int_equal(node[1].sum, sum);
     assert_int_equal(node[2].messages, 0);
     for (int i = 0; i < 500; i++)
         send_text(2, 0, (size_t)i, TYPE, &sent);
-    assert_true(run_until(&node[0].messages, 500));
+    run_until(&node[0].messages, 500);
     end(3);
 }
 
@@ -220,18 +220,18 @@ static void test_again(void **state) {
     begin(2);
     open_node(0);
     open_node(1);
-    assert_true(run_until(&node[0].ups, 1));
+    run_until(&node[0].ups, 1);
     rd_net_close(node[1].net, done);
-    assert_true(run_until(&node[0].downs, 1));
+    run_until(&node[0].downs, 1);
     assert_false(rd_net_is_up(node[0].net, 1));
     send_text(0, 1, 5, TYPE, &sent);
     assert_false(sent);
     open_node(1);
     closed = 0;
-    assert_true(run_until(&node[0].ups, 2));
+    run_until(&node[0].ups, 2);
     send_text(0, 1, 5, TYPE, &sent);
     assert_true(sent);
-    assert_true(run_until(&node[1].messages, 1));
+    run_until(&node[1].messages, 1);
     end(2);
 }
 
@@ -242,19 +242,19 @@ static void test_refused(void **state) {
     begin(2);
     open_node(0);
     open_node(1);
-    assert_true(run_until(&node[0].ups, 1));
+    run_until(&node[0].ups, 1);
     send_text(0, 1, SIZE_MAX_HERE, TYPE, &sent);
-    assert_true(run_until(&node[0].downs, 1));
+    run_until(&node[0].downs, 1);
     assert_non_null(strstr(node[1].log, "a message of type 40 with 5242896 bytes, the maximum is 5242880"));
-    assert_true(run_until(&node[0].ups, 2));
+    run_until(&node[0].ups, 2);
     send_text(0, 1, 5, TYPE + 1, &sent);
-    assert_true(run_until(&node[0].downs, 2));
+    run_until(&node[0].downs, 2);
     assert_non_null(strstr(node[1].log, "a message of type 41"));
     assert_int_equal(node[1].messages, 0);
-    assert_true(run_until(&node[0].ups, 3));
+    run_until(&node[0].ups, 3);
     node[1].refuse = true;
     send_text(0, 1, 5, TYPE, &sent);
-    assert_true(run_until(&node[0].downs, 3));
+    run_until(&node[0].downs, 3);
     assert_string_equal(node[1].log, "n0: closed the connection: it was refused by the test");
     end(2);
 }
@@ -267,12 +267,13 @@ static void test_strangers(void **state) {
     node[1].book.nodes[0].public_key[0] ^= 1; /* n1 has an invalid key for n0 */
     for (int i = 0; i < 3; i++)
         open_node(i);
-    assert_false(run_until(&node[0].ups, 1));
-    assert_int_equal(node[1].ups + node[2].ups, 0);
+    run_until(&node[1].logs, 1);
+    test_must_not_hang();
+    while (counts_of(0).handshakes_failed < 8) /* so each has tried more than once */
+        uv_run(&loop, UV_RUN_ONCE);
+    test_did_not_hang();
+    assert_int_equal(node[0].ups + node[1].ups + node[2].ups, 0);
     assert_in_range(node[1].logs, 1, 3); /* refused n0, cannot connect to n0, nor to n2 */
-    struct rd_net_counts counts;
-    rd_net_get_counts(node[0].net, &counts);
-    assert_true(counts.handshakes_failed > 2);
     end(3);
 }
 
@@ -288,8 +289,8 @@ static void test_idle(void **state) {
     static uv_tcp_t tcp[IDLE];
     static uv_connect_t request[IDLE];
     struct sockaddr_in a;
-    struct rd_net_counts counts;
     begin(2);
+    node[0].config.handshake_timeout_ms = 200; /* a peer that is slower than that tries again */
     open_node(0);
     uv_ip4_addr("127.0.0.1", node[0].config.listen.port, &a);
     for (int i = 0; i < IDLE; i++) {
@@ -297,10 +298,9 @@ static void test_idle(void **state) {
         assert_int_equal(uv_tcp_connect(&request[i], &tcp[i], (struct sockaddr *)&a, connected), 0);
     }
     open_node(1);
-    assert_true(run_until(&node[1].ups, 1));
-    rd_net_get_counts(node[0].net, &counts);
-    assert_true(counts.connections <= 16 + 2);
-    assert_true(counts.refused >= IDLE - 16);
+    run_until(&node[1].ups, 1);
+    assert_true(counts_of(0).connections <= 16 + 2);
+    assert_true(counts_of(0).refused >= IDLE - 16);
     assert_true(node[0].logs <= 2);
     for (int i = 0; i < IDLE; i++)
         uv_close((uv_handle_t *)&tcp[i], NULL);
@@ -318,13 +318,21 @@ static void test_addresses(void **state) {
     name_peer(1, 0, "two.example");
     open_node(0);
     open_node(1);
-    assert_true(run_until(&node[1].ups, 1));
+    run_until(&node[1].ups, 1);
     rd_net_close(node[0].net, done);
-    assert_true(run_until(&node[1].downs, 1));
+    run_until(&node[1].downs, 1);
     open_node(0);
     closed = 0;
-    assert_true(run_until(&node[1].ups, 2));
+    run_until(&node[1].ups, 2);
     end(2);
+}
+
+/* Runs the loop until a node has tried two more times to find none.example. */
+static void run_until_asked_again(void) {
+    test_must_not_hang();
+    for (unsigned wanted = unknown_names + 2; unknown_names < wanted;)
+        uv_run(&loop, UV_RUN_ONCE);
+    test_did_not_hang();
 }
 
 /* An unreachable peer is logged once, with the cause for each of its addresses. */
@@ -335,14 +343,15 @@ static void test_unreachable(void **state) {
     name_peer(0, 1, "two.example"); /* no listener there */
     name_peer(0, 2, "none.example");
     open_node(0);
-    assert_false(run_until(&node[0].ups, 1));
-    assert_false(run_until(&node[0].ups, 1));
+    run_until(&node[0].logs, 2);
+    run_until_asked_again();
+    assert_int_equal(node[0].ups, 0);
     assert_int_equal(node[0].logs, 2);
     name_peer(0, 2, "127.0.0.1");
     open_node(2);
-    assert_true(run_until(&node[0].ups, 1));
+    run_until(&node[0].ups, 1);
     open_node(1);
-    assert_true(run_until(&node[0].ups, 2));
+    run_until(&node[0].ups, 2);
     assert_int_equal(node[0].logs, 2);
     assert_non_null(strstr(node[0].logged, "): ::1: connection refused; 127.0.0.1: connection refused"));
     assert_non_null(strstr(node[0].logged, "): none.example: Name or service not known"));
@@ -358,7 +367,7 @@ static void test_no_answer(void **state) {
     name_peer(0, 1, "never.example");
     open_node(0);
     open_node(1);
-    assert_true(run_until(&node[1].ups, 1));
+    run_until(&node[1].ups, 1);
     test_must_not_hang();
     end(2);
     test_did_not_hang();

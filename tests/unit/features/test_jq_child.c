@@ -265,12 +265,26 @@ static void after_a_failure_the_handle_only_fails(void **state) {
     es_jq_close(jq);
 }
 
-/* The time limit applies to each input separately. */
+/* Returns the processor time of this thread's only child. */
+static uint64_t helper_ms(void) {
+    FILE *children = fopen("/proc/thread-self/children", "r");
+    char pid[32] = "";
+    clockid_t clock;
+    struct timespec used;
+    assert_non_null(children);
+    assert_non_null(fgets(pid, sizeof pid, children));
+    fclose(children);
+    assert_int_equal(clock_getcpuclockid((pid_t)strtol(pid, NULL, 10), &clock), 0);
+    assert_int_equal(clock_gettime(clock, &used), 0);
+    return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
+}
+
+/* The time limit applies to each input separately. One takes about a hundredth of it, and all together twice as much. */
 static void many_batches_may_take_longer_than_one(void **state) {
     skip_if_quick();
     (void)state;
-    struct es_jq *jq = open_jq("last(range(200000))", &(struct es_jq_options){.timeout_ms = 300, .helpers = 1});
-    for (unsigned i = 0; i < 20; i++) {
+    struct es_jq *jq = open_jq("last(range(10000))", &(struct es_jq_options){.timeout_ms = 400, .helpers = 1});
+    for (const uint64_t end = helper_ms() + 800; helper_ms() < end;) {
         send(jq, "1\n", 1);
         assert_int_equal(receive(jq).verdict[0], ES_JQ_YES);
     }
