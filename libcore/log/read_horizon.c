@@ -1,3 +1,15 @@
+/* read_horizon.c: how far a reader may read.
+ *
+ * A frame is visible only if no crash can take it back: it is durable and, on a node, committed by the cluster. A reader knows that
+ * from the first of these that applies:
+ *
+ *   1. The head page is valid, and the log does not show it to be an old copy. Its watermark "committed" is the horizon.
+ *   2. On a node, the frames or raft's state record what is committed.
+ *   3. Nobody can be between writing and syncing, as in a backup or after a reboot. Every whole frame is visible.
+ *   4. Otherwise a frame counts once a later one records its sync, or this reader has synced it after a remount.
+ *
+ * Damage is no error here. What is intact stays visible, and the horizon says what follows it, so that a reader that gets there
+ * reports it. A reader never changes the log, and waits for a writer only briefly. */
 #include "libcore/log/read_horizon.h"
 
 #include <stdlib.h>
