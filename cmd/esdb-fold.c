@@ -34,7 +34,9 @@ static const struct cmd_tool tool = {
                 "  'order-*'\n"
                 "# next time only newer events are read\n"
                 "esdb-fold --save-snapshot=1000 orders-1\n"
-                "esdb-fold --save-snapshot --upcast --init '{\"total\":0}' orders-1",
+                "esdb-fold --save-snapshot --upcast --init '{\"total\":0}' orders-1\n"
+                "# a new program continues from the default fold's snapshot of removed events\n"
+                "esdb-fold --reduce '.n += 1' --keep-state=tagged --save-snapshot orders-1",
     .notes =
         "The data of each event is folded into the state, field by field:\n"
         "  {\"$sum\": N}        adds N to a number, null or nothing; to anything else it is an error\n"
@@ -45,7 +47,9 @@ static const struct cmd_tool tool = {
         "\n"
         "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"
         "esdb-snapshot, has saved; not with filters, --right, --since and --until. With --init or --upcast, it must\n"
-        "have been saved with the same initial state and schemas.",
+        "have been saved with the same initial state and schemas. If no snapshot fits and the first events are gone, "
+        "the\n"
+        "fold lists the kinds of snapshot from which --keep-state can continue.",
     .groups = es_fold_groups,
     .newer_groups = 1 << 8, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
@@ -84,6 +88,8 @@ static void take_options(struct cmd_fold_request *r) {
     r->has_upto = cmd_has("upto");
     r->name = cmd_text("name");
     r->change = cmd_has("change");
+    r->keeps_state = cmd_has("keep-state");
+    r->former_kind = cmd_text("keep-state");
     r->merge = cmd_has("merge");
     r->finalize_only = cmd_has("finalize-only");
     r->exit_status = cmd_has("exit-status");
@@ -130,14 +136,31 @@ static void check_named(const struct cmd_fold_request *r) {
                         "name the streams, and leave out --name");
 }
 
+static void check_keeping(const struct cmd_fold_request *r) {
+    if (!r->keeps_state)
+        return;
+    cmd_refuse_both("keep-state", "change");
+    if (r->name && r->former_kind)
+        cmd_usage_error("a projection has only one state, so with --name, --keep-state takes no kind");
+    if (r->name)
+        return;
+    cmd_refuse_both("keep-state", "no-snapshot");
+    if (!r->former_kind || !r->former_kind[0])
+        cmd_usage_error(
+            "without --name, write --keep-state=KIND, where KIND is the field fold of the former snapshots; "
+            "esdb-snapshot list shows it, and so does this fold without --keep-state");
+    if (r->options.kind != ESDB_FOLD_TAGGED && r->options.kind != ESDB_FOLD_REDUCE)
+        cmd_usage_error("--sum, --count and --stats use no snapshots; leave out --keep-state");
+}
+
 /* Checks the options of --merge and --finalize-only, which read states from standard input. */
 static void check_input(const struct cmd_fold_request *r, int operands) {
     const char *name = r->merge ? "--merge" : "--finalize-only";
 
     cmd_refuse_both("merge", "finalize-only");
     if (operands > 0 || r->query.flags || r->name || r->absent.at || r->has_upto || r->save_every || r->has_kind ||
-        r->exit_status || r->with_archive || r->records_seen || cmd_has("consistent") || cmd_has("wait-for") ||
-        r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
+        r->exit_status || r->with_archive || r->keeps_state || r->records_seen || cmd_has("consistent") ||
+        cmd_has("wait-for") || r->options.flags & ~(unsigned)(ESDB_FOLD_DEEP | ESDB_FOLD_KEEP_TAGS))
         cmd_usage_error("%s reads states from standard input, and can only be combined with --deep%s", name,
                         r->merge ? ", --init and --no-finalize" : "");
     if (r->finalize_only && (r->options.init.at || r->options.flags & ESDB_FOLD_KEEP_TAGS))
@@ -168,6 +191,7 @@ int main(int argc, char **argv) {
     }
     check(&r);
     check_named(&r);
+    check_keeping(&r);
     r.selects = !r.name || cmd_selection_given(args.count);
     if (r.selects)
         cmd_select(&r.query, args.operands, args.count);

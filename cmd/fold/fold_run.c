@@ -17,7 +17,10 @@
 #include "cmd/select/time_hints.h"
 #include "format/text/encoding.h"
 #include "format/text/json.h"
+#include "libcore/base/each.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/filter/mistakes.h"
+#include "libcore/fold/keep_state.h"
 #include "libcore/ops/reader_checks.h"
 
 /* ---- printing ---- */
@@ -67,11 +70,52 @@ static int report_skipped(const esdb_fold *fold) {
 
 /* ---- events ---- */
 
+#define STARTS_OVER "--change discards the state and starts over, and leaves out any removed events"
+
 /* For a state that lacks its first events. */
-static const char *other_remedy(const struct cmd_fold_request *r) {
+static const char *other_remedy(const struct cmd_fold_request *r, const esdb_fold *fold) {
     if (r->options.flags & ESDB_FOLD_ALL_EVENTS)
         return "snapshots need the grant snapshot/read; ";
-    return r->archive ? "" : "--with-archive includes archives; ";
+    return es_fold_archive_advice(fold);
+}
+
+static void offer_kind(const struct es_former_kind *kind) {
+    char versions[64], others[48] = "", time[CMD_TIME_ROOM];
+
+    if (kind->first_version == kind->last_version)
+        snprintf(versions, sizeof versions, "version %" PRIu64, kind->last_version);
+    else
+        snprintf(versions, sizeof versions, "versions %" PRIu64 " to %" PRIu64, kind->first_version,
+                 kind->last_version);
+    if (kind->other_streams > 0)
+        snprintf(others, sizeof others, "; also for %" PRIu64 " other stream%s", kind->other_streams,
+                 kind->other_streams == 1 ? "" : "s");
+    cmd_message("  --keep-state=%s (%s of %s, last saved %.*s%s)", ES_SHELL_WORD(kind->name), versions, kind->stream,
+                (int)cmd_put_time(time, kind->saved_us), time, others);
+}
+
+/* Only the user knows whether one of them is an earlier form of this fold. */
+static void offer_former_kinds(const struct cmd_fold_request *r, const esdb_fold *fold) {
+    const struct es_buffer *kinds = es_fold_former_kinds(fold);
+
+    if (kinds->len == 0)
+        return;
+    cmd_out_flush(cmd_stdout());
+    cmd_message("if this fold has changed, run it once %swith --save-snapshot and the kind that it had before:",
+                r->name ? "without --name, but " : "");
+    for (ES_EACH(es_former_kind, kind, *kinds))
+        offer_kind(kind);
+}
+
+static void advise_projection(const struct cmd_fold_request *r, const esdb_fold *fold, int rc,
+                              const struct esdb_error *err) {
+    if (rc == ESDB_EINCOMPLETE)
+        cmd_message("%s" STARTS_OVER, es_fold_archive_advice(fold));
+    else if (rc == ESDB_EUSAGE && err->stream_id[0] && r->keeps_state)
+        cmd_message("name the same streams as before; " STARTS_OVER);
+    else if (rc == ESDB_EUSAGE && err->stream_id[0])
+        cmd_message("use the same options as before, or --keep-state to continue with another program or other "
+                    "filters; " STARTS_OVER);
 }
 
 /* The streams of a report that have neither a state nor any event in the log. There may be millions, so one message covers them. */
@@ -94,7 +138,8 @@ static bool note_if_expired(esdb *db, const struct cmd_fold_request *r, const ch
     return true;
 }
 
-static void report_expired(const struct cmd_fold_request *r, const struct expired_streams *expired) {
+static void report_expired(const struct cmd_fold_request *r, const esdb_fold *fold,
+                           const struct expired_streams *expired) {
     if (expired->count == 0)
         return;
     cmd_out_flush(cmd_stdout());
@@ -105,7 +150,7 @@ static void report_expired(const struct cmd_fold_request *r, const struct expire
     cmd_message(
         "%sthis folds only the streams that still have events in the log, and so omits states that are kept only "
         "in snapshots or archives; fill in your pattern and options, and give -S to both tools:",
-        other_remedy(r));
+        other_remedy(r, fold));
     cmd_message("%s", "esdb-stream list PATTERN | jq -r 'select(.count > 0).stream_id' | xargs -r -d '\\n' esdb-fold "
                       "OPTIONS --per-stream --literal --");
 }
@@ -129,7 +174,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (rc == ESDB_EINCOMPLETE) {
             if (!note_if_expired(db, r, err.stream_id, &expired)) {
                 cmd_out_flush(cmd_stdout());
-                cmd_message("%s (%s--no-snapshot folds the remaining events)", err.text, other_remedy(r));
+                cmd_message("%s (%s--no-snapshot leaves out the removed events, and folds the rest)", err.text,
+                            other_remedy(r, fold));
             }
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
@@ -140,7 +186,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (r->save_every > 0 && (rc = esdb_fold_save(fold, db, r->save_every, &err)) < 0)
             break;
     }
-    report_expired(r, &expired);
+    report_expired(r, fold, &expired);
+    offer_former_kinds(r, fold);
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
         return cmd_report(rc, &err);
@@ -239,6 +286,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (rc != 0)
         return cmd_report(rc, &err);
     es_fold_advise_options(fold);
+    if (r->keeps_state)
+        es_fold_keep_state(fold, fmt_text(r->former_kind));
     if (r->options.kind == ESDB_FOLD_TAGGED || r->options.kind == ESDB_FOLD_REDUCE)
         es_warn_of_mistakes_before_fold(r->query.select);
     esdb_fold_on_progress(fold, show_progress, &r->progress);
@@ -247,10 +296,8 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
         esdb_fold_use_archive(fold, r->archive, cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX);
     rc = fold_all(db, r, fold, &err);
     status = cmd_report(rc, &err);
-    if (rc == ESDB_EINCOMPLETE && r->name)
-        cmd_message("--with-archive includes archived events; --change starts over from the remaining ones");
-    else if (rc == ESDB_EUSAGE && r->name && err.stream_id[0])
-        cmd_message("use the same options as before; --change discards the state and starts over");
+    if (r->name)
+        advise_projection(r, fold, rc, &err);
     if (rc != 0) {
         esdb_fold_close(fold);
         return status;

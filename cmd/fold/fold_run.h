@@ -11,10 +11,11 @@ struct cmd_fold_request {
     uint64_t save_every;     /* events; 0: no snapshot is saved */
     struct esdb_text absent; /* JSON: the state of a stream that is not there; at == NULL: none */
     const char *name;        /* of a projection; NULL: none */
-    bool change, with_archive;
-    const char *where;     /* location of the archives; NULL: the default */
-    esdb_archive *archive; /* NULL: none */
-    bool selects;          /* streams or filters were given */
+    bool change, with_archive, keeps_state;
+    const char *former_kind; /* the argument of --keep-state; NULL: none */
+    const char *where;       /* location of the archives; NULL: the default */
+    esdb_archive *archive;   /* NULL: none */
+    bool selects;            /* streams or filters were given */
     struct cmd_progress progress;
 };
 

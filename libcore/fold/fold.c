@@ -30,6 +30,13 @@ static void release_state(const esdb_fold *f, struct es_fold_state *s) {
     }
 }
 
+int es_fold_check_state(esdb_fold *f, struct esdb_text json, struct es_tagged_why *why) {
+    struct es_fold_state probe = {0};
+    const int rc = es_fold_begin_with(f, &probe, json, why);
+    release_state(f, &probe);
+    return rc;
+}
+
 /* Validates the initial state, removes white space, and checks its type. */
 static int take_init(esdb_fold *f, struct esdb_text init, struct esdb_error *err) {
     struct fmt_json_value value;
@@ -46,10 +53,8 @@ static int take_init(esdb_fold *f, struct esdb_text init, struct esdb_error *err
         return es_fail(err, -ENOMEM, "fold");
     f->given_init.len = fmt_json_strip(&value, f->given_init.chars);
     f->init = es_buffer_text(&f->given_init);
-    struct es_fold_state probe = {0};
     struct es_tagged_why why;
-    int rc = es_fold_begin_with(f, &probe, f->init, &why);
-    release_state(f, &probe);
+    int rc = es_fold_check_state(f, f->init, &why);
     return rc == 0 ? 0 : es_fail(err, rc == ESDB_EINVALID ? ESDB_EUSAGE : rc, "the initial state: %s", why.text);
 }
 
@@ -119,7 +124,10 @@ void es_fold_clear(esdb_fold *f) {
     f->schemas = NULL;
     f->count = f->names.len = 0;
     f->skipped = (struct esdb_fold_skipped){0};
+    f->unnamed_end = 0;
     f->has_summand = false;
+    es_buffer_release(&f->offered_kinds);
+    f->archive_advice = NULL;
 }
 
 void esdb_fold_close(esdb_fold *f) {
@@ -197,12 +205,16 @@ uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream) {
     return (uint32_t)f->count - 1;
 }
 
-/* Merges a state or the data of an event into a state. */
-static int add_tagged(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
-    int rc = es_tagged_parse(&f->keys, json, f->flags & ESDB_FOLD_DEEP, &f->patch, why);
+int es_fold_add_tagged(esdb_fold *f, struct es_tagged *values, struct esdb_text json, bool is_deep,
+                       struct es_tagged_why *why) {
+    int rc = es_tagged_parse(&f->keys, json, is_deep, &f->patch, why);
     if (rc == 0)
-        rc = es_tagged_check(&f->keys, &s->tagged, &f->patch, why);
-    return rc == 0 ? es_tagged_apply(&s->tagged, &f->patch) : rc;
+        rc = es_tagged_check(&f->keys, values, &f->patch, why);
+    return rc == 0 ? es_tagged_apply(values, &f->patch) : rc;
+}
+
+static int add_tagged(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
+    return es_fold_add_tagged(f, &s->tagged, json, f->flags & ESDB_FOLD_DEEP, why);
 }
 
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why) {
@@ -243,6 +255,8 @@ int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uin
     int len = stream.len > 120 ? 120 : (int)stream.len;
     snprintf(text, sizeof text, "%.*s%sversion %llu (position %llu): %s", len, stream.at ? stream.at : "",
              len > 0 ? ": " : "", (unsigned long long)version, (unsigned long long)position, what);
+    if (stream.len == 0 && f->skipped.count == 0)
+        f->unnamed_end = position + 1;
     return es_fold_skip(f, text, err);
 }
 

@@ -1,7 +1,9 @@
 /* fold.h: folds events into states. The public functions are in esdb.h.
  *
  *   fold.c         the handle, the states, events one by one
- *   fold_read.c    where events and snapshots come from, where snapshots go
+ *   fold_read.c    where events come from, where snapshots go
+ *   fold_snapshot.c   the snapshot with which a state begins
+ *   keep_state.h   a changed fold takes over a saved state
  *   fold_signature.c  how a state was made, and which snapshots fit
  *   fold_warning.c why a result may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
@@ -17,6 +19,7 @@
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/fold/keep_state.h"
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
 
@@ -55,6 +58,7 @@ struct es_fold_state {
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
     bool is_from_program;      /* it goes back to a snapshot that does not say how it was computed */
+    bool is_taken_over;        /* it began with a snapshot of the former kind */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;
@@ -121,6 +125,10 @@ struct esdb_fold {
     bool accepts_losses;  /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
     bool advises_options; /* its warnings name options of esdb-fold */
     uint64_t warned;      /* the set of warnings that it has given */
+    bool keeps_state;     /* this and the next three: see keep_state.h */
+    struct esdb_text former_kind;
+    struct es_buffer offered_kinds;
+    const char *archive_advice;
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
     size_t count;
@@ -135,7 +143,13 @@ struct esdb_fold {
     size_t next;
     struct es_buffer text; /* the result's */
     struct esdb_fold_skipped skipped;
+    uint64_t
+        unnamed_end; /* the first invalid event is just before this position, and its message lacks its stream; 0: no */
 };
+
+static inline bool es_fold_uses_snapshots(const esdb_fold *f) {
+    return !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS));
+}
 
 /* The state of a stream, a new one when there is none. UINT32_MAX: no memory. */
 uint32_t es_fold_state_of(esdb_fold *f, struct esdb_text stream);
@@ -153,6 +167,13 @@ void es_fold_clear(esdb_fold *f);
 /* Sets a state to a snapshot or --init. ESDB_EINVALID: unsuitable for this kind of fold. */
 int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text json, struct es_tagged_why *why);
 
+/* Checks that es_fold_begin_with() would accept the state. */
+int es_fold_check_state(esdb_fold *f, struct esdb_text json, struct es_tagged_why *why);
+
+/* Merges a state or the data of an event into tagged values. 0, ESDB_EINVALID or -ENOMEM. */
+int es_fold_add_tagged(esdb_fold *f, struct es_tagged *values, struct esdb_text json, bool is_deep,
+                       struct es_tagged_why *why);
+
 /* Folds one event into the state, or queues it for jq. */
 int es_fold_event(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err);
 
@@ -168,26 +189,59 @@ int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uin
 void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s,
                  bool keep_tags);
 
+/* ---- fold_snapshot.c ---- */
+
+/* Begins the state of a stream with a snapshot, if there is a suitable one. */
+int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
+                                struct esdb_error *err);
+
+/* Returns ESDB_END if a salvage has left a gap among the versions first .. last. */
+int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, struct esdb_error *err);
+
+/* ---- keep_state.c ---- */
+
+/* Adds the kinds of the wanted snapshots to an empty array of struct es_former_kind, the most recently saved first. */
+int es_former_kinds_list(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *wanted,
+                         struct es_buffer *kinds, struct esdb_error *err);
+struct es_former_kind *es_former_kind_find(const struct es_buffer *kinds, struct esdb_text name); /* NULL: none */
+
+/* Writes a state that a fold of this kind has saved, without tags that `f` would not understand. 0, ESDB_EINVALID or -ENOMEM. */
+int es_fold_convert(esdb_fold *f, struct esdb_text kind, struct esdb_text state, struct es_buffer *out,
+                    struct es_tagged_why *why);
+
+/* Look for ways on: for a stream that has lost its events before a version, and for a query that lacks events. */
+int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
+                        const struct esdb_query *q, struct esdb_error *err);
+void es_fold_offer_archives(esdb_fold *f, esdb *db, const struct esdb_query *q);
+
 /* ---- fold_signature.c ---- */
 
 /* Prints the signature of the fold that a projection records. Returns it. */
 #define ES_FOLD_SIGNATURE_ROOM 80u
 struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
 
+/* Returns whether the fold continues a projection's state with this signature, which is a JSON string. */
+bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded);
+
 /* Prints the checksum of the initial state that the fold was opened with, or of the default. It is empty if this kind has none. */
 #define ES_FOLD_CHECKSUM_ROOM 17u
 void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]);
 
-/* For es_snapshot_find(): the fold can continue from the snapshot; it could without its initial state and upcasting; the
- * snapshot was made with an initial state. */
+/* For es_snapshot_find(): the fold can continue from the snapshot; it can, and the snapshot is no program's; it could without its
+ * initial state and upcasting; the snapshot was made with an initial state. */
 bool es_fold_fits(void *fold, struct esdb_text metadata);
+bool es_fold_is_own(void *fold, struct esdb_text metadata);
 bool es_fold_fits_plain(void *fold, struct esdb_text metadata);
 bool es_fold_had_init(void *unused, struct esdb_text metadata);
 
 /* Returns whether a program has saved the snapshot, or one from which its state was folded, without saying how it was computed. */
 bool es_fold_is_from_program(struct esdb_text metadata);
 
-/* Note what goes into a state: a snapshot that fits, and then the type of each event. 0 or -ENOMEM. */
+/* Returns whether a snapshot says neither that a fold has saved it nor that it is an aggregate's. It then replaces the earlier ones
+ * of its version, which is how users remove data from a state. */
+bool es_fold_is_anonymous(struct esdb_text metadata);
+
+/* Note what goes into a state: a snapshot that fits or is taken over, and then the type of each event. 0 or -ENOMEM. */
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata);
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type);
 
@@ -201,7 +255,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
 bool es_fold_is_refused(void);
 
 /* The initial state stands for the events of a stream before this version. */
-void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t removed_before);
+int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
+                         const struct esdb_query *q, struct esdb_error *err);
 
 /* The projection of this name is given archives, but continues a state that was begun without them. */
 void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);

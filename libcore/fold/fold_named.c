@@ -43,17 +43,49 @@ struct named {
     struct es_projection made;
     struct es_buffer data;                  /* of the event that is being saved */
     char saved_init[ES_FOLD_CHECKSUM_ROOM]; /* of the initial state with which the saved one began; empty: unknown */
-    uint64_t delivered;   /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
-    bool is_new;          /* this call has created the subscription */
-    bool is_kept;         /* a saved state was loaded */
+    uint64_t delivered; /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
+    bool is_new;        /* this call has created the subscription */
+    bool is_kept;       /* a saved state was loaded */
+    bool is_taken_over; /* it was made with another program, initial state, selector or schemas, so it is saved again */
+    uint64_t schemas_end; /* the schemas that it is continued with are those of the store when it ended here */
     bool has_copies;      /* that state may include copies of links */
     const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
 };
 
 /* ---- the subscription ---- */
 
-/* Takes the requested query, or else the recorded one. They may differ only if the projection starts over. */
-static int choose_selector(struct named *n, const struct esdb_query *q, bool anew, struct esdb_error *err) {
+static bool has_streams_of(const struct esdb_query *q, const struct esdb_query *other) {
+    for (size_t i = 0; i < other->stream_count; i++) {
+        size_t at = 0;
+        while (at < q->stream_count && !fmt_text_equal(q->streams[at], other->streams[i]))
+            at++;
+        if (at == q->stream_count)
+            return false;
+    }
+    return true;
+}
+
+/* An erasure finds the states that it ends by the streams of their selectors, so a state must keep those. */
+static int check_same_streams(const struct named *n, const struct esdb_query *q, struct esdb_error *err) {
+    esdb_selector *selector;
+    const int rc = esdb_selector_read(n->info.selector, &selector, err);
+    if (rc < 0)
+        return rc;
+    const struct esdb_query *recorded = esdb_selector_query(selector);
+    const bool is_same = !((q->flags ^ recorded->flags) & (ESDB_ALL | ESDB_LITERAL | ESDB_REGEX | ESDB_WITH_SYSTEM)) &&
+                         q->partitions == recorded->partitions && q->partition == recorded->partition &&
+                         has_streams_of(q, recorded) && has_streams_of(recorded, q);
+    esdb_selector_close(selector);
+    if (is_same)
+        return 0;
+    return es_fail_stream(err, ESDB_EUSAGE, n->name, "can keep its state only with the same streams: %.*s",
+                          (int)n->info.selector.len, n->info.selector.at);
+}
+
+/* Takes the requested query, or else the recorded one. They may differ only if the projection starts over, or in their filters if
+ * it keeps its state. A selector that was saved while this run waited is newer than the request, so it is not replaced. */
+static int choose_selector(struct named *n, const struct esdb_query *q, bool anew, const char *before_wait,
+                           struct esdb_error *err) {
     if (!q) {
         n->selector = strdup(n->sub->record.selector);
         return n->selector ? 0 : es_fail(err, -ENOMEM, "%s", n->sub->name);
@@ -61,10 +93,11 @@ static int choose_selector(struct named *n, const struct esdb_query *q, bool ane
     int rc = esdb_selector_write(q, &n->selector, err);
     if (rc != 0 || fmt_text_is(n->info.selector, n->selector))
         return rc;
-    if (!anew)
+    if (!(anew || n->fold->keeps_state) || !fmt_text_is(n->info.selector, before_wait))
         return es_fail_stream(err, ESDB_EUSAGE, n->name, "exists with a different selector: %.*s",
                               (int)n->info.selector.len, n->info.selector.at);
-    return es_sub_check_query(n->db, q, err);
+    rc = anew ? 0 : check_same_streams(n, q, err);
+    return rc == 0 ? es_sub_check_query(n->db, q, err) : rc;
 }
 
 /* Only a process that watches a lease for its whole length can be sure that it has expired. */
@@ -102,8 +135,8 @@ static int hold(struct named *n, const struct esdb_query *q, bool anew, int time
     rc = wait_out_lease(n, timeout_ms, err);
     if (rc == 0)
         rc = esdb_subscription_info(n->sub, &n->info, err);
-    if (rc == 0) /* a selector that was saved during the wait is newer than this request, so it is not replaced */
-        rc = choose_selector(n, q, anew && fmt_text_is(n->info.selector, found), err);
+    if (rc == 0)
+        rc = choose_selector(n, q, anew, found, err);
     free(found);
     return rc;
 }
@@ -116,19 +149,50 @@ static void take_init_checksum(struct named *n, struct esdb_text data) {
     n->saved_init[len < sizeof n->saved_init ? len : 0] = '\0';
 }
 
+/* Makes a saved state the fold's initial one. */
+static int begin_with_state(struct named *n, struct esdb_text data, struct esdb_error *err) {
+    esdb_fold *f = n->fold;
+    const struct esdb_text recorded = fmt_json_get(data, "fold");
+    const struct esdb_text kind = fmt_text_begins(recorded, "\"") ? fmt_json_body(recorded) : FMT_TEXT("");
+    struct es_tagged_why why;
+    es_buffer_clear(&f->saved_state);
+    int rc = es_fold_convert(f, kind, fmt_json_get(data, "state"), &f->saved_state, &why);
+    if (rc == 0 && n->is_taken_over)
+        rc = es_fold_check_state(f, es_buffer_text(&f->saved_state), &why);
+    if (rc == ESDB_EINVALID)
+        return es_fail_stream(err, rc, n->name, "its state does not suit this kind of fold%s%s",
+                              why.text[0] ? ": " : "", why.text);
+    f->init = es_buffer_text(&f->saved_state);
+    return rc < 0 ? es_fail(err, rc, "fold") : 0;
+}
+
+/* Accepts whatever has changed since the state was saved. */
+static int take_over(struct named *n, struct esdb_text data, enum es_schema_difference schemas,
+                     struct esdb_error *err) {
+    char room[ES_FOLD_SIGNATURE_ROOM], init[ES_FOLD_CHECKSUM_ROOM];
+    es_fold_init_checksum(n->fold, init);
+    const bool has_other_init = n->fold->given_init.len > 0 && strcmp(init, n->saved_init) != 0;
+    if (has_other_init)
+        memcpy(n->saved_init, init, sizeof init);
+    n->is_taken_over = has_other_init || schemas == ES_SCHEMAS_DIFFERENT ||
+                       strcmp(n->selector, n->sub->record.selector) != 0 ||
+                       !fmt_json_string_equal(fmt_json_get(data, "fold"), es_fold_signature(n->fold, room));
+    return schemas == ES_SCHEMAS_DIFFERENT ? esdb_end_position(n->db, &n->schemas_end, err) : 0;
+}
+
 /* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
 static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text state = fmt_json_get(e->data, "state");
-    char room[ES_FOLD_SIGNATURE_ROOM];
+    const bool keeps_state = n->fold->keeps_state;
     enum es_stale stale;
     enum es_schema_difference schemas;
     n->rebuilds = NULL;
-    if (!fmt_text_is(fmt_json_get(e->data, "selector"), n->selector))
+    if (!fmt_text_is(fmt_json_get(e->data, "selector"), n->sub->record.selector))
         return 0;
     if (!state.at || !es_json_number(e->data, "position", &n->made.position))
         return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
                        e->version);
-    if (!fmt_json_string_equal(fmt_json_get(e->data, "fold"), es_fold_signature(n->fold, room)))
+    if (!keeps_state && !es_fold_accepts(n->fold, fmt_json_get(e->data, "fold")))
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
     n->made.passed = n->info.position > n->made.position ? n->info.position : n->made.position;
@@ -140,7 +204,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (rc != 0)
         return rc;
     take_init_checksum(n, e->data);
-    if (stale != ES_NOT_STALE || schemas == ES_SCHEMAS_DIFFERENT) {
+    if (stale != ES_NOT_STALE || (schemas == ES_SCHEMAS_DIFFERENT && !keeps_state)) {
         es_buffer_release(&n->made.sources.names);
         n->made = (struct es_projection){.query = n->made.query};
         n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : after_schema_change;
@@ -150,11 +214,9 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     n->has_copies = n->made.sources.count > 0 || n->made.sources.is_any;
     if (!es_json_number(e->data, "delivered", &n->delivered))
         n->delivered = UINT64_MAX;
-    es_buffer_clear(&n->fold->saved_state);
-    if (es_buffer_add_text(&n->fold->saved_state, state) < 0)
-        return es_fail(err, -ENOMEM, "fold");
-    n->fold->init = es_buffer_text(&n->fold->saved_state);
-    return 0;
+    n->schemas_end = n->made.position;
+    rc = keeps_state ? take_over(n, e->data, schemas, err) : 0;
+    return rc == 0 ? begin_with_state(n, e->data, err) : rc;
 }
 
 static int load(struct named *n, bool anew, struct esdb_error *err) {
@@ -325,7 +387,11 @@ static int fold_events(struct named *n, struct esdb_error *err) {
 static int check_rebuilt(struct named *n, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
-    const char *way_back = "; it keeps its state if you undo that change with esdb-schema unregister and register";
+    const char *way_back =
+        n->fold->advises_options
+            ? "; it keeps its state if you add --keep-state, or undo that change with esdb-schema unregister and "
+              "register"
+            : "; it keeps its state if you undo that change with esdb-schema unregister and register";
     if (rc == ESDB_EINCOMPLETE)
         return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s%s", n->rebuilds, why.text,
                               n->rebuilds == after_schema_change ? way_back : "");
@@ -345,13 +411,14 @@ static int save_first(struct named *n, bool is_partial, struct esdb_error *err) 
  * saved even without new events. */
 static int save_continued(struct named *n, bool wants_warnings, struct esdb_error *err) {
     enum es_schema_difference schemas;
-    int rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
+    int rc = es_schemas_compare(n->db, n->made.query, n->schemas_end, &schemas, err);
     if (rc != 0)
         return rc;
     /* If they have changed since the state was loaded, its new position could hide that from later runs. */
     if (schemas == ES_SCHEMAS_DIFFERENT)
         return FOLD_AGAIN;
-    const bool is_due = n->fold->state[0].events > 0 || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
+    const bool is_due =
+        n->fold->state[0].events > 0 || n->is_taken_over || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
     const struct es_fold_run run = {n->made.position, n->made.passed, n->has_copies, is_due};
     if (wants_warnings)
         rc = es_fold_check_links(n->fold, n->db, n->made.query, &run, err);
@@ -443,6 +510,8 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
         n.made.query = esdb_selector_query(selector);
         rc = n.is_new && n.info.position == n.info.start ? run_first(&n, anew, err) : run(&n, anew, err);
     }
+    if (rc == ESDB_EINCOMPLETE && selector)
+        es_fold_offer_archives(f, db, n.made.query);
     esdb_selector_close(selector);
     free(n.selector);
     esdb_subscription_close(n.sub);

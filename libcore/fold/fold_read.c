@@ -1,7 +1,9 @@
 /* fold_read.c: folds the events of a store, starting from snapshots, and saves the results. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/filter/filter.h"
@@ -9,61 +11,20 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/copies.h"
-#include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/selected_tombstones.h"
 #include "libcore/snapshot/snapshot.h"
 
 /* ---- snapshots ---- */
 
-static int bad_snapshot(struct esdb_text stream, uint64_t version, const char *why, struct esdb_error *err) {
-    return es_fail(err, ESDB_EINVALID, "%.*s: cannot continue from the snapshot of version %llu: %s", (int)stream.len,
-                   stream.at, (unsigned long long)version, why);
-}
-
-/* Initialises a stream's state from its latest snapshot. ESDB_ENOTFOUND: no suitable one. */
-static int begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
-                               struct esdb_error *err) {
-    struct esdb_snapshot_query wanted = {.max_version = q->to_version, .as_of = q->as_of};
-    struct es_stream_tombstones tombstones;
-    struct esdb_snapshot s;
-    struct es_tagged_why why;
-    int rc = es_tombstones_of(db, stream, q->as_of < UINT64_MAX ? q->as_of + 1 : UINT64_MAX, &tombstones, err);
-    if (rc < 0)
-        return rc;
-    if (tombstones.truncated_before > 0) /* an older one would leave a gap */
-        wanted.min_version = tombstones.truncated_before - 1;
-    rc = es_snapshot_find(db, stream, &wanted, es_fold_fits, f, &s, err);
-    if (rc < 0)
-        return rc;
-    uint32_t n = UINT32_MAX;
-    if (!s.json)
-        rc = bad_snapshot(stream, s.version, "it is not JSON", err);
-    else if ((n = es_fold_state_of(f, stream)) == UINT32_MAX)
-        rc = es_fail(err, -ENOMEM, "fold");
-    if (rc == 0) {
-        struct es_fold_state *state = &f->state[n];
-        rc = es_fold_begin_with(f, state, s.state, &why);
-        if (rc == 0)
-            rc = es_fold_note_snapshot(f, state, s.metadata);
-        if (rc < 0)
-            rc = rc == ESDB_EINVALID ? bad_snapshot(stream, s.version, why.text, err) : es_fail(err, rc, "fold");
-        state->version = state->snapshot_version = (int64_t)s.version;
-        state->begin = s.version + 1;
-        if (rc == 0)
-            es_fold_check_origin(f, stream, &s);
-    }
-    esdb_snapshot_release(&s);
-    return rc;
-}
-
 /* An initial state stands for the removed events of a stream, unless it is meant as the state before version 0: the result is
- * to be saved, a snapshot was made from such a state, or one would have taken its place. Returns 1 if it does, 0, or an error. */
+ * to be saved, a former state is to be kept, a snapshot was made from such a state, or one would have taken its place. Returns 1 if
+ * it does, 0, or an error. */
 static int init_stands_for_removed(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
                                    const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_snapshot_query wanted = {.max_version = UINT64_MAX, .as_of = q->as_of, .no_state = true};
     struct esdb_snapshot s;
-    if (!f->init.at || f->flags & ESDB_FOLD_WILL_SAVE)
+    if (!f->init.at || f->flags & ESDB_FOLD_WILL_SAVE || f->former_kind.at)
         return 0;
     if (q->flags & ESDB_REVERSE || es_snapshot_check_name(stream, NULL) < 0)
         return 1;
@@ -95,8 +56,8 @@ static int begin_with_snapshots(esdb_fold *f, esdb *db, struct es_stream_filter 
         if (stream.len == 0 || stream.len > FMT_STREAM_ID_MAX || !es_is_data_stream(stream) ||
             !es_stream_filter_wants(filter, stream))
             continue;
-        rc = begin_with_snapshot(f, db, stream, q, err);
-        if (rc < 0 && rc != ESDB_ENOTFOUND)
+        rc = es_fold_begin_with_snapshot(f, db, stream, q, err);
+        if (rc < 0)
             break;
     }
     esdb_stream_list_close(list);
@@ -125,7 +86,7 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
         return rc;
     rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
     if (rc == 1 && !f->archive.source)
-        es_fold_warn_of_init(f, stream, e->truncated_before);
+        return es_fold_warn_of_init(f, db, stream, e->truncated_before, q, err);
     if (rc != 0)
         return rc < 0 ? rc : 0;
     uint32_t s = es_fold_state_of(f, stream);
@@ -196,6 +157,24 @@ static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *st
     return rc;
 }
 
+/* Events wait for jq without the names of their streams, so a state of several streams has to look that name up. */
+static void name_invalid_event(const esdb_fold *f, esdb *db, char text[sizeof f->skipped.text]) {
+    char named[sizeof f->skipped.text];
+    struct esdb_query q;
+    struct esdb_event e;
+    esdb_cursor *c;
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.from_position = q.to_position = f->unnamed_end - 1;
+    if (f->unnamed_end == 0 || esdb_cursor_open(db, &q, &c, NULL) < 0)
+        return;
+    if (esdb_cursor_next(c, &e, NULL) == 0) {
+        snprintf(named, sizeof named, "%.*s: %.389s", (int)MIN(e.stream_id.len, 120), e.stream_id.at, text);
+        memcpy(text, named, sizeof named);
+    }
+    esdb_cursor_close(c);
+}
+
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *stored;
     void *merged = NULL;
@@ -210,6 +189,24 @@ static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
     if (merged)
         f->archive.close(merged);
     esdb_cursor_close(stored);
+    if (f->skipped.count > 0)
+        name_invalid_event(f, db, f->skipped.text);
+    else if (rc == ESDB_EINVALID && err)
+        name_invalid_event(f, db, err->text);
+    return rc;
+}
+
+static int offer_ways_on(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    bool lacks_state = false;
+    int rc = 0;
+    for (const struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
+        if (!s->missing)
+            continue;
+        lacks_state = true;
+        rc = es_fold_offer_kinds(f, db, es_fold_name(f, s), s->lacks, q, err);
+    }
+    if (lacks_state)
+        es_fold_offer_archives(f, db, q);
     return rc;
 }
 
@@ -247,10 +244,11 @@ static int count_erased_after(esdb_fold *f, esdb *db, struct es_stream_filter *f
     return rc;
 }
 
-static int not_savable(struct esdb_error *err) {
+static int refuse_snapshots(const char *action, struct esdb_error *err) {
     return es_fail(err, ESDB_EUSAGE,
-                   "saving a snapshot requires all events of a stream: one stream, or each "
-                   "stream of a pattern, without filters");
+                   "%s a snapshot requires all events of a stream: one stream, or each "
+                   "stream of a pattern, without filters",
+                   action);
 }
 
 static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_stream_filter *filter,
@@ -270,23 +268,21 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     struct esdb_query rest = now;
     f->one = !per_stream;
     f->savable = resumable;
-    if (f->flags & ESDB_FOLD_WILL_SAVE && !f->savable)
-        return not_savable(err);
+    if (!resumable && (f->flags & ESDB_FOLD_WILL_SAVE || f->former_kind.at))
+        return refuse_snapshots(f->flags & ESDB_FOLD_WILL_SAVE ? "saving" : "continuing from", err);
     if (resumable && q->flags & ESDB_UPCAST)
         rc = esdb_schemas_open(db, now.as_of, &f->schemas, err); /* the same as the cursor's */
     if (rc < 0)
         return rc;
     if (f->one && es_fold_state_of(f, of_one ? names[0] : (struct esdb_text){"", 0}) == UINT32_MAX)
         return es_fail(err, -ENOMEM, "fold");
-    if (resumable && !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS))) {
+    if (resumable && es_fold_uses_snapshots(f)) {
         if (names)
-            for (size_t i = 0; i < count && (rc == 0 || rc == ESDB_ENOTFOUND); i++)
-                rc = es_is_data_stream(names[i]) ? begin_with_snapshot(f, db, names[i], &now, err) : 0;
+            for (size_t i = 0; i < count && rc == 0; i++)
+                rc = es_is_data_stream(names[i]) ? es_fold_begin_with_snapshot(f, db, names[i], &now, err) : 0;
         else
             rc = begin_with_snapshots(f, db, filter, &now, err);
     }
-    if (rc == ESDB_ENOTFOUND)
-        rc = 0;
     if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE))
         rc = find_lacking(f, db, filter, &now, err);
     if (of_one && f->count > 0)
@@ -303,7 +299,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = es_fold_check_archives(f, &now, err);
     if (rc == 0 && !f->accepts_losses)
         rc = es_fold_check_losses(f, db, &now, err);
-    return rc;
+    return rc == 0 ? offer_ways_on(f, db, &now, err) : rc;
 }
 
 /* The query of a link leaves out the versions of earlier links. Where these are hidden anyway, it takes the whole stream. */
@@ -342,27 +338,17 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
 
 /* ---- saving ---- */
 
-/* Returns ESDB_END if a salvage has left a gap among the events of the state. A snapshot would hide it from later folds. */
-static int check_no_gap(const esdb_fold *f, esdb *db, const struct es_fold_state *s, struct esdb_error *err) {
-    const struct esdb_text stream = es_fold_name(f, s);
-    struct esdb_query q = es_stream_query(&stream, 0);
-    struct esdb_error why = {0};
-    q.from_version = s->begin;
-    q.to_version = (uint64_t)s->version;
-    int rc = es_lost_versions_check(db, &q, (struct es_needed_versions){0}, &why);
-    return rc == ESDB_EINCOMPLETE ? ESDB_END : es_pass_on(err, rc, &why);
-}
-
 int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
     struct es_buffer text = {0}, metadata = {0};
     if (!f->savable || f->next == 0)
-        return not_savable(err);
+        return refuse_snapshots("saving", err);
     if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
         return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
-    if (s->version < 0 || s->events < every || es_fold_is_refused())
+    if (s->version < 0 || (s->events < every && !s->is_taken_over) || es_fold_is_refused())
         return ESDB_END;
-    int rc = f->accepts_losses ? 0 : check_no_gap(f, db, s, err);
+    /* A snapshot would hide a gap from later folds. */
+    int rc = f->accepts_losses ? 0 : es_fold_check_no_gap(db, es_fold_name(f, s), s->begin, (uint64_t)s->version, err);
     if (rc != 0)
         return rc;
     rc = es_fold_describe(f, s, &metadata);

@@ -3,7 +3,8 @@
  *   {"fold":"jq PROGRAM init STATE upcast skip-invalid","schemas":{"TYPE":"SCHEMA"}}
  *
  * with checksums for PROGRAM, STATE and SCHEMA (FORMAT.md, "Snapshots"). Only the types of the stream's events are listed:
- * a snapshot may be all that is left of them, and must outlive changes to the schemas of other types. */
+ * a snapshot may be all that is left of them, and must outlive changes to the schemas of other types. A fold that has taken over
+ * the snapshot of another kind adds "replaces":"KIND". */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include "format/event.h"
 #include "libcore/base/json_object.h"
 #include "libcore/fold/fold.h"
+#include "libcore/snapshot/snapshot.h"
 
 #define INIT " init "
 #define SKIPS " skip-invalid"
@@ -56,6 +58,11 @@ static bool serves(struct esdb_text recorded, struct esdb_text own) {
         return true;
     return fmt_text_ends(own, SKIPS) &&
            fmt_json_string_equal(recorded, (struct esdb_text){own.at, own.len - FMT_LEN(SKIPS)});
+}
+
+bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded) {
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    return serves(recorded, es_fold_signature(f, room));
 }
 
 /* ---- schemas ---- */
@@ -117,9 +124,27 @@ static int begin_schemas(struct es_fold_state *s, struct esdb_text recorded) {
     return s->schemas ? es_buffer_add_text(s->schemas, recorded) : -ENOMEM;
 }
 
+/* Notes today's schemas for the types that a snapshot lists. One that was made without upcasting may contain any type. */
+static int renew_schemas(const esdb_fold *f, struct es_fold_state *s, struct esdb_text recorded) {
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    if (!fmt_text_begins(recorded, "{"))
+        return es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES));
+    int rc = begin_schemas(s, FMT_TEXT("{}"));
+    for (fmt_json_walk_init(&w, recorded); rc == 0 && fmt_json_next_member(&w, &key, &value);) {
+        char name[FMT_EVENT_TYPE_MAX];
+        const struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
+        rc = es_fold_note_type(f, s, type.len > sizeof name ? FMT_TEXT(ALL_TYPES) : type);
+    }
+    return rc;
+}
+
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata) {
+    const struct esdb_text schemas = fmt_json_get(metadata, "schemas");
     s->is_from_program = es_fold_is_from_program(metadata);
-    return records_schemas(f) ? begin_schemas(s, fmt_json_get(metadata, "schemas")) : 0;
+    if (!records_schemas(f))
+        return 0;
+    return s->is_taken_over ? renew_schemas(f, s, schemas) : begin_schemas(s, schemas);
 }
 
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type) {
@@ -145,7 +170,10 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
     /* A cursor does not tell the type of an event that it cannot upcast. */
     if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES)) < 0)
         return -ENOMEM;
-    es_object_add_text(metadata, FMT_TEXT("fold"), sign(f, f->init, f->schemas != NULL, room));
+    const struct esdb_text kind = sign(f, f->init, f->schemas != NULL, room);
+    es_object_add_text(metadata, FMT_TEXT("fold"), kind);
+    if (s->is_taken_over && !fmt_text_equal(f->former_kind, kind)) /* other schemas do not make another kind */
+        es_object_add_text(metadata, FMT_TEXT("replaces"), f->former_kind);
     if (s->is_from_program)
         es_object_add_json(metadata, FMT_TEXT(FROM_PROGRAM), FMT_TEXT("true"));
     if (s->schemas)
@@ -154,9 +182,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
 }
 
 bool es_fold_fits_plain(void *fold, struct esdb_text metadata) {
-    char room[ES_FOLD_SIGNATURE_ROOM];
     struct esdb_text recorded = fmt_json_get(metadata, "fold");
-    return !recorded.at || serves(recorded, es_fold_signature(fold, room));
+    return !recorded.at || es_fold_accepts(fold, recorded);
 }
 
 bool es_fold_fits(void *fold, struct esdb_text metadata) {
@@ -168,6 +195,14 @@ bool es_fold_fits(void *fold, struct esdb_text metadata) {
     if (!recorded.at || !serves(recorded, sign(f, f->init, f->schemas != NULL, room)))
         return false;
     return !f->schemas || are_unchanged(f->schemas, fmt_json_get(metadata, "schemas"));
+}
+
+bool es_fold_is_own(void *fold, struct esdb_text metadata) {
+    return !es_snapshot_is_programs(NULL, metadata) && es_fold_fits(fold, metadata);
+}
+
+bool es_fold_is_anonymous(struct esdb_text metadata) {
+    return es_snapshot_is_programs(NULL, metadata) && !fmt_json_get(metadata, ES_SNAPSHOT_AGGREGATE).at;
 }
 
 bool es_fold_had_init(void *unused, struct esdb_text metadata) {

@@ -22,7 +22,8 @@
 #include "libcore/store/range_check.h"
 
 #define IF_INTENDED "if that is intended, add --no-snapshot"
-#define ADVICE_ROOM 200
+#define LEAVES_OUT ", which leaves out all removed events"
+#define ADVICE_ROOM ES_ADVICE_ROOM
 
 /* A fold of many streams gives each warning only for the first. */
 static void warn(esdb_fold *f, enum es_warning w, const struct esdb_error *what, const char *advice) {
@@ -41,12 +42,25 @@ bool es_fold_is_refused(void) {
 
 /* ---- where a state begins ---- */
 
-void es_fold_warn_of_init(esdb_fold *f, struct esdb_text stream, uint64_t removed_before) {
+int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
+                         const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
+    char advice[ADVICE_ROOM];
+    if (f->warned & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS))
+        return 0;
+    const int rc = f->is_projection ? 0 : es_fold_offer_kinds(f, db, stream, removed_before, q, err);
+    if (rc < 0)
+        return rc;
     es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
                    "events before version %" PRIu64 " were removed; the initial state takes their place",
                    removed_before);
-    warn(f, ES_WARN_REMOVED_EVENTS, &what, IF_INTENDED);
+    snprintf(advice, sizeof advice, "%s" IF_INTENDED LEAVES_OUT,
+             f->offered_kinds.len > 0 ? "--keep-state=KIND continues from a snapshot whose field fold is KIND, as "
+                                        "esdb-snapshot list shows it; "
+                                      : "");
+    es_buffer_clear(&f->offered_kinds); /* they are listed only for refusals */
+    warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
+    return 0;
 }
 
 void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s) {
@@ -59,8 +73,10 @@ void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct es
                    ", which %sa program saved, and which may hold a different kind of state",
                    s->version, fmt_json_get(s->metadata, "fold").at ? "goes back to one that " : "");
     snprintf(pair, sizeof pair, "fold=%s", es_fold_signature(f, room).at);
-    snprintf(advice, sizeof advice, "--no-snapshot ignores it; if it suits this fold, save it with -m %.100s",
-             ES_SHELL_WORD(pair));
+    snprintf(
+        advice, sizeof advice,
+        "--no-snapshot ignores it, and leaves out any removed events; if it suits this fold, save it with -m %.100s",
+        ES_SHELL_WORD(pair));
     warn(f, ES_WARN_SAVED_STATE, &what, advice);
 }
 
@@ -69,7 +85,8 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
     es_fail_stream(
         &what, ESDB_EINCOMPLETE, name,
         "the saved state was computed without events that had been removed, and archives do not add them to it");
-    warn(f, ES_WARN_SAVED_STATE, &what, "--change --with-archive starts over; " IF_INTENDED);
+    warn(f, ES_WARN_SAVED_STATE, &what,
+         "--change --with-archive starts over, and leaves out removed events that no archive has; " IF_INTENDED);
 }
 
 void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept) {
@@ -78,12 +95,13 @@ void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char 
     if (!saved[0] || strcmp(saved, own) == 0)
         return;
     if (!is_kept)
-        es_hint("%.*s: the state was rebuilt from a different initial state than before; %s", (int)name.len, name.at,
-                ES_ADVICE("to start from the earlier one, use --change --init JSON"));
-    else if (f->given_init.len > 0)
         es_hint(
-            "%.*s: the saved state began with a different initial state, so %s", (int)name.len, name.at,
-            ES_ADVICE("--init has no effect; --change discards the state and starts over from the remaining events"));
+            "%.*s: the state was rebuilt from a different initial state than before; %s", (int)name.len, name.at,
+            ES_ADVICE("to start from the earlier one, use --change --init JSON, which leaves out any removed events"));
+    else if (f->given_init.len > 0)
+        es_hint("%.*s: the saved state began with a different initial state, so %s", (int)name.len, name.at,
+                ES_ADVICE("--init has no effect; --change discards the state and starts over, and leaves out any "
+                          "removed events"));
 }
 
 /* ---- events that are missing ---- */
@@ -93,12 +111,13 @@ void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char 
 static void advise_on_removal(const esdb_fold *f, esdb *db, const struct esdb_query *q,
                               const struct es_range_check *check, char advice[ADVICE_ROOM]) {
     const bool is_searched = check->found != ES_ARCHIVED_ELSEWHERE || !es_locations_need_naming(db);
-    char archive[104] = "";
+    char archive[128] = "";
     if (check->found != ES_NOT_ARCHIVED)
-        snprintf(archive, sizeof archive, "%s--with-archive%s %sincludes archived events%s; ",
+        snprintf(archive, sizeof archive, "%s--with-archive%s %sincludes archived events%s%s; ",
                  f->is_projection ? "--change " : "", is_searched ? "" : "=WHERE",
-                 f->is_projection ? "starts over and " : "", is_searched ? "" : " from the location WHERE");
-    snprintf(advice, ADVICE_ROOM, "%s%s--no-snapshot accepts the result without this warning", archive,
+                 f->is_projection ? "starts over and " : "", is_searched ? "" : " from the location WHERE",
+                 f->is_projection ? ", but no other removed ones" : "");
+    snprintf(advice, ADVICE_ROOM, "%s%s--no-snapshot accepts that removed events are left out", archive,
              f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ");
 }
 
@@ -146,7 +165,9 @@ int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, str
     int rc = es_lost_versions_check(db, q, (struct es_needed_versions){first_needed, f}, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    warn(f, ES_WARN_LOST_EVENTS, &what, "the result covers only the remaining events; " IF_INTENDED);
+    warn(f, ES_WARN_LOST_EVENTS, &what,
+         f->savable && !f->is_projection ? "the result covers only the remaining events; " IF_INTENDED LEAVES_OUT
+                                         : "the result covers only the remaining events; " IF_INTENDED);
     return 0;
 }
 
@@ -209,7 +230,10 @@ static int warn_of_deletions(esdb_fold *f, esdb *db, const struct esdb_query *ra
     es_audience_swap(user);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    warn(f, ES_WARN_SAVED_STATE, &what, "--change rebuilds the state without them; " IF_INTENDED);
+    warn(f, ES_WARN_SAVED_STATE, &what,
+         "--change rebuilds the state without them, and also leaves out any events that were removed from other "
+         "streams; "
+         "to keep the state as it is, add --no-snapshot");
     return 0;
 }
 
@@ -232,7 +256,9 @@ static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_quer
                         struct esdb_error *err) {
     const bool has_gap = es_link_exists(l) && l->checkpoint.leaves_gap;
     const bool may_repeat = es_link_exists(l) && es_link_may_repeat(l);
-    const char *effect = NULL, *advice = "--change starts over from the copies that exist now; " IF_INTENDED;
+    const char *effect = NULL,
+               *advice =
+                   "--change starts over from the copies that exist now, and leaves out the removed ones; " IF_INTENDED;
     struct esdb_error what = {0};
     uint64_t source = 0;
     const int rc = es_link_find_deleted_copy(l, q, run->passed, &source, err);

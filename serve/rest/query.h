@@ -11,9 +11,9 @@
 #define HTTP_ARGUMENTS HTTP_ALL(es_argument_options)
 #define HTTP_TIMES HTTP_ALL(es_time_options), HTTP_SOME(es_selection_options, "partition")
 #define HTTP_TABLE HTTP_ALL(es_table_options)
-#define HTTP_FOLD                                                                         \
-    HTTP_SOME(es_fold_instead_options, "reduce sum count"),                               \
-        HTTP_SOME(es_fold_how_options, "init deep no-finalize skip-invalid exit-status"), \
+#define HTTP_FOLD                                                                                    \
+    HTTP_SOME(es_fold_instead_options, "reduce sum count"),                                          \
+        HTTP_SOME(es_fold_how_options, "init deep no-finalize skip-invalid keep-state exit-status"), \
         HTTP_SOME(es_fold_instead_options, "jq-timeout"), HTTP_ARGUMENTS
 
 struct http_query {
