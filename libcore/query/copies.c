@@ -171,7 +171,7 @@ static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, boo
 /* ---- any copy ---- */
 
 static int state_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, e->data, out, err);
+    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, e->data, e->epoch_us, out, err);
 }
 
 static int link_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {

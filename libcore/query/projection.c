@@ -124,7 +124,8 @@ static int check_erasure(struct check *c, struct esdb_text stream, const struct 
     if (is_hash && !c->p->is_unsaved)
         return es_forgotten_streams_add(&c->forgotten, &c->streams, e, c->p->position);
     (void)es_erased_event_read(e, &erased);
-    if (!is_hash && !es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version))
+    if (!is_hash && (es_projection_is_older(c->p, erased.epoch_us) ||
+                     !es_projection_may_contain(c->db, c->p, &c->streams, stream, erased.version)))
         return 0;
     note(c, ES_STALE_BY_ERASURE);
     return ESDB_END;
@@ -193,8 +194,8 @@ int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *
     return rc;
 }
 
-int es_projection_is_erased(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err) {
-    struct es_projection p = {0};
+int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, bool *out, struct esdb_error *err) {
+    struct es_projection p = {.saved_us = saved_us};
     enum es_stale stale = ES_NOT_STALE;
     struct esdb_text json;
     esdb_selector *selector;

@@ -28,8 +28,15 @@ struct es_projection {
     struct es_sources sources;
     uint64_t position; /* the state is that of the store when it ended here */
     uint64_t passed;   /* not lower: later runs found nothing to fold up to here */
+    uint64_t saved_us; /* the time of the event that has the state; 0: unknown */
     bool is_unsaved;   /* so no compaction has had the chance to blank it */
 };
+
+/* Returns whether the state is known to be older than an event of this time (0: unknown), which it then cannot contain. Times never
+ * decrease along the log, and an erasure records that of its event, whose position is forgotten once retention has passed it. */
+static inline bool es_projection_is_older(const struct es_projection *p, uint64_t epoch_us) {
+    return !p->is_unsaved && p->saved_us > 0 && epoch_us > p->saved_us;
+}
 
 /* Returns whether erasing an event makes the state stale. `selected`: the streams of its query. */
 struct es_stream_filter;
@@ -47,8 +54,8 @@ enum es_stale {
  * no change: a state outlives its events. Schemas are compared separately (schema_compare.h). */
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
 
-/* Sets *out if the data of a saved state gives ES_STALE_BY_ERASURE. */
-int es_projection_is_erased(esdb *db, struct esdb_text data, bool *out, struct esdb_error *err);
+/* Sets *out if the data of a state that was saved at that time gives ES_STALE_BY_ERASURE. */
+int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, bool *out, struct esdb_error *err);
 
 /* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and are hidden
  * in archives too. */
