@@ -148,7 +148,7 @@ static void check_keeping(const struct cmd_fold_request *r) {
     if (!r->former_kind || !r->former_kind[0])
         cmd_usage_error(
             "without --name, write --keep-state=KIND, where KIND is the field fold of the former snapshots; "
-            "esdb-snapshot list shows it, and so does this fold without --keep-state");
+            "without that option, the fold lists the kinds that it could continue from");
     if (r->options.kind != ESDB_FOLD_TAGGED && r->options.kind != ESDB_FOLD_REDUCE)
         cmd_usage_error("--sum, --count and --stats use no snapshots; leave out --keep-state");
 }

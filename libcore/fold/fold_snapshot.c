@@ -157,7 +157,8 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
     if (rc == 0 && s.memory)
         rc = begin_with(f, stream, &s, is_former, err);
     if (rc == 0 && s.memory)
-        es_fold_check_origin(f, stream, &s);
+        rc = es_fold_check_origin(f, db, stream, &s, lacks_events && !is_former ? tombstones.truncated_before : 0, q,
+                                  err);
     esdb_snapshot_release(&s);
     return rc;
 }

@@ -7,6 +7,7 @@
 #include "format/system_streams.h"
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/advice.h"
+#include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/filter/union.h"
@@ -42,32 +43,53 @@ bool es_fold_is_refused(void) {
 
 /* ---- where a state begins ---- */
 
-int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
-                         const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_error what = {0};
+/* Adds the kinds of snapshot that the fold could take over to the text of a warning, and returns the advice on them. */
+static const char *name_offered_kinds(esdb_fold *f, struct esdb_error *what) {
+    const char *before = "; there are snapshots of the kind ";
+    if (f->offered_kinds.len == 0)
+        return "";
+    for (ES_EACH(es_former_kind, kind, f->offered_kinds)) {
+        const char *word = ES_SHELL_WORD(kind->name);
+        const size_t len = strlen(what->text);
+        if (len + strlen(before) + strlen(word) < sizeof what->text)
+            snprintf(what->text + len, sizeof what->text - len, "%s%.200s", before, word);
+        before = " and ";
+    }
+    return "if this fold has changed, --keep-state=KIND continues from its former kind; ";
+}
+
+static int warn_of_beginning(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t removed_before,
+                             enum es_warning w, struct esdb_error *what, const char *other_advice,
+                             struct esdb_error *err) {
     char advice[ADVICE_ROOM];
-    if (f->warned & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS))
+    if (f->warned & ES_WARNING_BIT(w))
         return 0;
-    const int rc = f->is_projection ? 0 : es_fold_offer_kinds(f, db, stream, removed_before, q, err);
-    if (rc < 0)
-        return rc;
-    es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
-                   "events before version %" PRIu64 " were removed; the initial state takes their place",
-                   removed_before);
-    snprintf(advice, sizeof advice, "%s" IF_INTENDED LEAVES_OUT,
-             f->offered_kinds.len > 0 ? "--keep-state=KIND continues from a snapshot whose field fold is KIND, as "
-                                        "esdb-snapshot list shows it; "
-                                      : "");
-    es_buffer_clear(&f->offered_kinds); /* they are listed only for refusals */
-    warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
+    if (removed_before > 0 && !f->is_projection) {
+        const int rc = es_fold_offer_kinds(f, db, fmt_text(what->stream_id), removed_before, q, err);
+        if (rc < 0)
+            return rc;
+    }
+    snprintf(advice, sizeof advice, "%s%s", name_offered_kinds(f, what), other_advice);
+    es_buffer_clear(&f->offered_kinds); /* a refusal lists only those of the streams that it concerns */
+    warn(f, w, what, advice);
     return 0;
 }
 
-void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s) {
+int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
+                         const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
-    char room[ES_FOLD_SIGNATURE_ROOM], pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[ADVICE_ROOM];
+    es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
+                   "events before version %" PRIu64 " were removed; the initial state takes their place",
+                   removed_before);
+    return warn_of_beginning(f, db, q, removed_before, ES_WARN_REMOVED_EVENTS, &what, IF_INTENDED LEAVES_OUT, err);
+}
+
+int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot *s,
+                         uint64_t removed_before, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error what = {0};
+    char room[ES_FOLD_SIGNATURE_ROOM], pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[170];
     if (!es_fold_is_from_program(s->metadata))
-        return;
+        return 0;
     es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
                    "the fold starts from the snapshot of version %" PRIu64
                    ", which %sa program saved, and which may hold a different kind of state",
@@ -75,9 +97,9 @@ void es_fold_check_origin(esdb_fold *f, struct esdb_text stream, const struct es
     snprintf(pair, sizeof pair, "fold=%s", es_fold_signature(f, room).at);
     snprintf(
         advice, sizeof advice,
-        "--no-snapshot ignores it, and leaves out any removed events; if it suits this fold, save it with -m %.100s",
+        "--no-snapshot ignores it, and leaves out any removed events; if it suits this fold, save it with -m %.60s",
         ES_SHELL_WORD(pair));
-    warn(f, ES_WARN_SAVED_STATE, &what, advice);
+    return warn_of_beginning(f, db, q, removed_before, ES_WARN_SAVED_STATE, &what, advice, err);
 }
 
 void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
