@@ -504,6 +504,17 @@ class Projection(Consumer):
         return ids_in(self.sessions[-1].text('out'))
 
 
+class ChangingProjection(Projection):
+    """Each run has another program, and keeps the state of the one before."""
+    name = 'changing projection'
+    runs_so_far = 0
+
+    def command(self, follows):
+        self.runs_so_far += 1
+        *words, program = super().command(follows)
+        return [*words, f'{program} # {self.runs_so_far}', '--keep-state']
+
+
 class Backup(Consumer):
     """Its state is what a restore from its target holds."""
     name = 'backup'
@@ -627,5 +638,5 @@ class OverlappingImport(Import):
 
 
 ALL = [FromPosition, CursorFile, Sql, NamedTail, LimitedTail, DryRun, Exec, ExecLoop, Group, Pull, ServerSentEvents, DurableStream, Link,
-       Projection, CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
+       Projection, ChangingProjection, CursorFileByAddress, ExecByAddress, LibraryCursor, LibraryConsumer, PythonReader, PythonSubscription,
        PythonReadModel, AsyncioReader, AsyncioSubscription, Backup, FileImport, FinishedImport, CursorImport, OverlappingImport]

@@ -329,7 +329,7 @@ class NameTaken(Disturbance):
 
     @staticmethod
     def not_applicable(consumer, running):
-        if consumer.keeps != 'checkpoint' and consumer is not Projection:
+        if consumer.keeps != 'checkpoint' and not issubclass(consumer, Projection):
             return 'it has no such name'
 
     def strike(self, read, unread, consumers):
@@ -358,7 +358,7 @@ class EraseAndTell(Disturbance):
 
     @staticmethod
     def not_applicable(consumer, running):
-        if consumer in (DurableStream, Link, Projection, Backup):
+        if consumer in (DurableStream, Link, Backup) or issubclass(consumer, Projection):
             return 'it cannot ask for notices'
 
     def strike(self, read, unread, consumers):

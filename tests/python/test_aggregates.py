@@ -57,6 +57,35 @@ def seal(store):
         store.append('filler', NewEvent('T', os.urandom(30000)))
 
 
+def save_as_other_program(store, value, version):
+    store.save_snapshot('a', value, version, read_at=store.end_position())
+
+
+def test_its_own_snapshot_is_preferred_to_a_newer_one_of_another_program(store, caplog):
+    save_as_other_program(store, ['other'], 3)
+    tool(store, 'esdb-scavenge -q --before-version 3 a')
+    assert state(store.load_aggregate('a')) == [0, 1, 2, 3, 4]
+    assert caplog.text == ''
+
+
+def test_the_snapshot_of_another_program_is_used_if_events_after_its_own_are_gone(store):
+    store.erase('e3')
+    save_as_other_program(store, ['other'], 3)
+    assert state(store.load_aggregate('a')) == ['other', 4]
+    assert state(store.load_aggregate('a', skip_erased=True)) == [0, 1, 2, 4]
+    tool(store, 'esdb-scavenge -q --no-require-snapshot --before-version 4 a')
+    assert state(store.load_aggregate('a', skip_erased=True)) == ['other', 4]
+
+
+def test_a_snapshot_of_the_same_version_replaces_its_own_and_hides_older_ones(store):
+    save(store, store.load_aggregate('a'))
+    save_as_other_program(store, ['corrected'], 4)
+    assert state(store.load_aggregate('a')) == ['corrected']
+    add(store, 5)
+    save_as_other_program(store, ['other'], 5)
+    assert state(store.load_aggregate('a')) == ['corrected', 5]
+
+
 def test_a_snapshot_and_the_later_events(store):
     aggregate = store.load_aggregate('a', consistent=True)
     assert (aggregate.snapshot, aggregate.events, aggregate.version) == (([0, 1, 2], 2), store.load('a')[0][3:], 4)
@@ -167,6 +196,7 @@ def test_read_at_of_another_stream_is_refused(store):
 
 
 def test_a_snapshot_from_elsewhere_serves_until_a_schema_changes(store):
+    tool(store, 'esdb-snapshot delete -q a')
     store.save_snapshot('a', ['given'], 4, read_at=store.end_position())
     assert state(store.load_aggregate('a', upcast=True)) == ['given']
     tool(store, "esdb-schema register -q T --version 2 --step-jq '1=.data *= 10'")

@@ -112,7 +112,8 @@ position_time() {
     esdb-fold --save-snapshot a >/dev/null
     esdb-scavenge -q --before-version 100 a
     run_split esdb-fold --reduce '. + 1' a
-    assert_message 9 'esdb-fold: a: events before version 100 were removed, and no snapshot of this kind of fold covers them (--with-archive includes archives; --no-snapshot folds the remaining events)'
+    assert_equal "$status $output" '9 '
+    assert_regex "$stderr" '^esdb-fold: a: events before version 100 were removed, and no snapshot of this kind of fold covers them .*--keep-state=tagged'
     assert_equal "$output" ''
     run_split esdb-fold --right a
     assert_failure 9

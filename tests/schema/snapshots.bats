@@ -42,7 +42,8 @@ multiply() {
     esdb-scavenge -q --before-version 1 s
     multiply T 3
     run_split esdb-fold s --upcast --init '{"m":1}'
-    assert_message 9 'esdb-fold: s: events before version 1 were removed, and no snapshot of this kind of fold with this initial state and these schemas covers them (--with-archive includes archives; --no-snapshot folds the remaining events)'
+    assert_equal "$status $output" '9 '
+    assert_regex "$stderr" '^esdb-fold: s: events before version 1 were removed, and no snapshot of this kind of fold with this initial state and these schemas covers them'
     multiply T 2
     assert_equal "$(started --upcast --init '{"m":1}')" '[1,4]'
 }

@@ -104,7 +104,7 @@ put() {
     esdb-scavenge -q --erase "$(esdb-read own --versions 1 | jq -r .event_id)"
     run_split esdb-fold --init '{"n":10}' own
     assert_equal "$output" '{"n":14}'
-    assert_equal "$status $stderr" '0 esdb-fold: warning: own: events before version 1 were removed; the initial state takes their place (if that is intended, add --no-snapshot) [removed-events]'
+    assert_equal "$status $stderr" '0 esdb-fold: warning: own: events before version 1 were removed; the initial state takes their place (if that is intended, add --no-snapshot, which leaves out all removed events) [removed-events]'
 }
 
 @test "numbers are never rounded: 64 bits, beyond, decimals, too many digits" {

@@ -1,0 +1,350 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # programs of jq; variables of bats and of the libraries
+# A saved state is all that is left of removed events: changed folds go on from it, and other readers and erasures leave it alone.
+load ../lib/load
+load ../lib/http
+
+teardown() { stop_server; }
+
+# put STREAM DATA...
+put() { printf '%s\n' "${@:2}" | esdb-append -q --json -t "${TYPE:-Paid}" "$1"; }
+cut_before() { esdb-scavenge -q --no-require-snapshot --no-warn affected-consumers --before-version "$@"; }
+newest() { esdb-snapshot list "$1" | jq -csr "max_by(.position).metadata$2"; }
+program_saves() { esdb-snapshot save -q --version "$2" "${@:4}" "$1" <<<"$3"; }
+multiply() { esdb-schema register -q --no-warn affected-consumers Paid --replace --version 2 --step-jq "1=.data *= $1"; }
+erase() { esdb-scavenge -q --no-warn affected-consumers --erase "$(esdb-read "$1" --versions "$2" | jq -r .event_id)"; }
+old() { esdb-fold --reduce '. + $event.data' "$@"; }
+new() { esdb-fold --reduce '. + 10 * $event.data' "$@"; }
+
+# gives OUTPUT COMMAND...: the command succeeds without a message.
+gives() {
+    run -0 "${@:2}"
+    assert_output "$1"
+}
+
+# The old fold has saved the state 3 of the stream, which has no events left. Sets $kind.
+outlive_events() {
+    put "$1" 1 2
+    old --save-snapshot "$@"
+    kind=$(newest "$1" .fold)
+    cut_before 2 "$1"
+}
+
+# ---- snapshots ----
+
+# bats test_tags=quick
+@test "a changed fold follows the advice, saves without new events, and then needs no option" {
+    outlive_events a
+    run -9 new a
+    assert_line --regexp "^esdb-fold:   --keep-state='$kind' \(version 1 of a, last saved 20[-0-9T:.+]+\)$"
+    assert_output --partial '(--no-snapshot leaves out the removed events, and folds the rest)'
+    gives 3 new a --keep-state="$kind"
+    run -9 new a
+    gives 3 new a --keep-state="$kind" --save-snapshot=100 --strict
+    gives "$kind" newest a .replaces
+    put a 4
+    gives 43 new a --strict
+    gives 7 old a --strict
+    gives 43 new a --keep-state="$kind" --save-snapshot
+    gives null newest a .replaces
+}
+
+@test "it takes the oldest snapshot without a gap, and only of the kind that is named" {
+    for n in 1 2 4 8; do
+        put a $n
+        old a --save-snapshot
+    done
+    kind=$(newest a .fold)
+    esdb-fold a --reduce '. + 1' --save-snapshot
+    cut_before 2 a
+    run -9 new a
+    assert_output --partial "--keep-state='$kind' (versions 1 to 3 of a,"
+    assert_output --partial "--keep-state='$(newest a .fold)' (version 3 of a,"
+    gives 123 new a --keep-state="$kind"
+    gives 43 new a --keep-state="$kind" --upto 2
+    run -9 new a --keep-state=tagged
+    run -9 new a --keep-state=tagged --init 0
+}
+
+@test "it passes over a snapshot after which a salvage has lost events" {
+    put a 1
+    old a --save-snapshot
+    put a 777777
+    put a 2
+    old a --save-snapshot
+    kind=$(newest a .fold)
+    cut_before 1 a --no-compact
+    found=$(grep -Hboa -F 777777 "$ESDB_STORE"/log/*.log | head -n 1)
+    flip "${found%%:*}" "$(cut -d: -f2 <<<"$found")"
+    run -9 esdb-backup restore -q --salvage "$ESDB_STORE" saved
+    gives 777780 new -S saved a --keep-state="$kind"
+}
+
+@test "with --per-stream it concerns only streams that lack events and a snapshot that fits, also by address" {
+    outlive_events s-cut
+    outlive_events s-other
+    put s-whole 1 2
+    old s-whole --save-snapshot
+    put s-own 1 2
+    old s-own --save-snapshot
+    new s-own --save-snapshot
+    cut_before 2 s-own
+    start_server
+    run -9 new -S "$URL" --per-stream 's-*'
+    assert_equal "$(grep -c -e "--keep-state='$kind' .*; also for 1 other stream)" <<<"$output")" 1
+    states=$'s-cut\t3\ns-other\t3\ns-own\t30\ns-whole\t30'
+    gives "$states" new -S "$URL" --per-stream 's-*' --fields stream,state -o table --keep-state="$kind" --save-snapshot
+    gives "$states" new --per-stream 's-*' --fields stream,state -o table
+    gives 3 curl -sSf -G "$URL/state/s-cut" --data-urlencode 'reduce=. + 1' --data-urlencode "keep-state=$kind"
+}
+
+@test "a new initial state does not replace the saved state, and its warning names the way on" {
+    outlive_events a
+    put a 4
+    run_split new a --init 0
+    assert_equal "$status $output" '0 40'
+    assert_regex "$stderr" "snapshots of the kind '$kind' .*--keep-state=KIND.*--no-snapshot, which leaves out all removed"
+    gives 43 new a --init 0 --keep-state="$kind" --save-snapshot
+    gives 43 new a --init 0 --strict
+}
+
+@test "it records today's schemas, and only those that the state may depend on" {
+    outlive_events a --upcast
+    put a 4
+    multiply 2
+    run -9 old a --upcast
+    gives 11 old a --upcast --keep-state="$kind" --save-snapshot
+    gives null newest a .replaces
+    esdb-schema register -q Other --version 2
+    gives 11 old a --upcast --strict
+    multiply 3
+    run -9 old a --upcast
+
+    outlive_events plain
+    gives 3 old plain --upcast --keep-state="$kind" --save-snapshot
+    gives 3 old plain --upcast
+    multiply 4
+    run -9 old plain --upcast
+}
+
+@test "a fold of another kind gets the state without tags, or refuses one that does not suit it" {
+    put a '{"n":{"$sum":1},"in":{"m":{"$sum":2}}}'
+    esdb-fold a --deep --save-snapshot
+    esdb-fold a --deep --name p
+    cut_before 1 a
+    put a '{"n":{"$sum":4}}'
+    gives '{"n":2,"in":{"m":3}}' esdb-fold a --keep-state='tagged deep' --reduce '.n += 1 | .in.m += 1'
+    gives '{"n":5,"in":{"m":2}}' esdb-fold a --keep-state='tagged deep'
+    run -8 esdb-fold --name p --keep-state --count true
+    assert_output 'esdb-fold: p: its state does not suit this kind of fold'
+    gives '{"n":2,"in":{"m":3}}' esdb-fold --name p --keep-state --reduce '.n += 1 | .in.m += 1'
+    outlive_events number
+    run -8 esdb-fold number --keep-state="$kind"
+    assert_output --partial 'number: cannot continue from the snapshot of version 1'
+}
+
+@test "it never uses a snapshot that an erasure or a deletion has ended" {
+    put erased 1 2
+    old erased --save-snapshot
+    cut_before 1 erased
+    erase erased 1
+    outlive_events deleted
+    esdb-stream delete deleted
+    put deleted 4 8
+    cut_before 3 deleted
+    outlive_events hidden
+    esdb-snapshot delete -q hidden
+    for stream in erased deleted hidden; do
+        run -9 new $stream --keep-state="$kind" --save-snapshot
+        refute_output --partial --keep-state
+    done
+}
+
+@test "it does not go back behind a state that a user has corrected" {
+    for stream in named anonymous; do
+        outlive_events $stream
+        put $stream 4
+        old $stream --save-snapshot
+    done
+    program_saves named 2 100 -m "fold=$kind"
+    program_saves anonymous 2 100
+    gives 100 new named --init 0 --keep-state="$kind"
+    run_split new anonymous --init 0 --keep-state="$kind"
+    assert_equal "$output" 100
+    assert_regex "$stderr" 'which a program saved'
+}
+
+@test "a refusal offers archives only if there are any, and no kinds to a fold that has merely fallen behind" {
+    outlive_events a
+    put a 4 8
+    esdb-fold a --reduce '. + 1' --keep-state="$kind" --save-snapshot
+    cut_before 3 a
+    run -9 old a
+    refute_output --regexp 'keep-state|archive'
+    put b 1 2
+    cut_before 1 b --archive
+    run -9 old b
+    assert_output --partial '(--with-archive includes archived events; --no-snapshot leaves out'
+    gives 3 old b --with-archive
+}
+
+@test "options that would have no effect are refused" {
+    outlive_events a
+    run -2 new a --keep-state
+    assert_output --partial 'write --keep-state=KIND'
+    run -2 new a --keep-state=
+    run -2 new a --keep-state="$kind" --no-snapshot
+    run -2 new a --keep-state="$kind" -t Paid
+    run -2 new a b --keep-state="$kind"
+    run -2 new a --keep-state="$kind" --right
+    run -2 new a --keep-state="$kind" --name p
+    run -2 new a --keep-state --name p --change
+    run -2 esdb-fold a --keep-state="$kind" --sum .data
+    run -2 esdb-fold --merge --keep-state=tagged </dev/null
+}
+
+# ---- snapshots of programs ----
+
+@test "a fold prefers its own snapshot to a program's, unless that replaces it or events are missing" {
+    outlive_events a
+    put a 4 8
+    program_saves a 2 100
+    gives 15 old a --strict
+    run_split new a
+    assert_regex "$output $stderr" "^180 .*snapshots of the kind '$kind' .*--no-snapshot ignores it, and leaves out any removed"
+    gives 123 new a --keep-state="$kind" --strict
+    program_saves a 1 50 -m '$aggregate=x'
+    gives 15 old a --strict
+    program_saves a 1 1000
+    gives 1012 old a --no-warn saved-state
+    cut_before 3 a
+    gives 108 old a --no-warn saved-state
+}
+
+@test "a corrected state purges data from the store, whether or not it names the fold" {
+    for stream in named anonymous; do
+        put $stream '{"address":"Elm Street"}'
+        esdb-fold $stream --save-snapshot
+        cut_before 1 $stream
+        put $stream '{"paid":true}'
+        esdb-fold $stream --save-snapshot
+    done
+    program_saves named 1 '{"paid":true}' -m fold=tagged
+    program_saves anonymous 1 '{"paid":true}'
+    for stream in named anonymous; do
+        put $stream '{"sent":true}'
+        gives '{"paid":true,"sent":true}' esdb-fold $stream --save-snapshot --no-warn saved-state
+    done
+    esdb-stream set --max-count 1 '$snapshot:*'
+    put filler 1
+    erase filler 0 # seals the active segment
+    esdb-scavenge -q
+    run -1 grep -rl 'Elm Street' "$ESDB_STORE"
+    gives '{"paid":true,"sent":true}' esdb-fold named
+    gives '{"paid":true,"sent":true}' esdb-fold anonymous --no-warn saved-state
+}
+
+# ---- projections ----
+
+# The projection p has the state 3, and its streams have no events left.
+projection_outlives_events() {
+    put s-1 1
+    put s-2 2
+    gives 3 old --name p 's-*' "$@"
+    cut_before 1 's-*'
+}
+
+@test "a projection keeps its state and position with another program, filter and initial state" {
+    projection_outlives_events -t Paid
+    TYPE=Tip put s-1 100
+    gives 3 old --name p
+    run -2 new --name p
+    assert_output --regexp '--keep-state to continue.*--change discards the state and starts over, and leaves out any removed'
+    gives 3 new --name p --keep-state --strict
+    gives 3 new --name p
+    start_server
+    run -2 new --name p 's-*'
+    gives 3 new -S "$URL" --name p 's-*' --keep-state --init 5
+    TYPE=Tip put s-1 4
+    gives 43 new --name p 's-*' --strict
+    before=$(esdb-read '$fold:p' --count)
+    gives 43 new --name p 's-*' --keep-state --init 5
+    gives "$before" esdb-read '$fold:p' --count
+    put s-2 1
+    gives 44 curl -sSf -X POST "$URL/projections/p?sum=.data&keep-state"
+}
+
+@test "a projection keeps its state only with the same streams, and a run that fails changes nothing" {
+    projection_outlives_events -t Paid
+    TYPE=Tip put s-1 '"text"'
+    before=$(esdb-read --all --system --count)
+    for streams in s-1 's-? other' --all '--regex s-'; do
+        read -ra words <<<"$streams"
+        run -2 old --name p --keep-state "${words[@]}"
+        assert_output --partial 'p: can keep its state only with the same streams'
+    done
+    run -8 new --name p --keep-state 's-*'
+    gives "$before" esdb-read --all --system --count
+    gives 3 old --name p 's-*' -t Paid
+}
+
+@test "a projection keeps its state after a change of schemas, but not after an erasure" {
+    projection_outlives_events --upcast
+    multiply 2
+    run -9 old --name p
+    assert_output --partial 'it keeps its state if you add --keep-state'
+    refute_output --partial --with-archive
+    gives 3 old --name p --keep-state
+    put s-1 4
+    gives 11 old --name p --strict
+    esdb-scavenge -q --no-compact --no-warn affected-consumers --erase "$(esdb-read s-1 | jq -r .event_id)"
+    run -9 new --name p --keep-state
+    assert_output --partial 'must be rebuilt'
+    refute_output --partial --keep-state
+}
+
+@test "a projection names the stream of an invalid event, and skips it without starting over" {
+    projection_outlives_events
+    put s-2 '"text"' 4
+    run -8 old --name p
+    assert_output --regexp '^esdb-fold: s-2: version 1 \(position'
+    run_split old --name p --skip-invalid
+    assert_equal "$status $output" '8 7'
+    assert_regex "$stderr" 'first: s-2: version 1 '
+    run -2 old --name p
+    gives 7 old --name p --keep-state
+    gives 7 old --name p
+}
+
+@test "an erasure ends only the states that may contain the event, also once retention has passed it" {
+    new_store small --segment-size 64K
+    put a 1 2
+    old --name before a -t Paid
+    TYPE=Login put a 400
+    old --name before
+    old --name after a
+    erase a 2
+    TYPE=Login put a 0 0
+    old --name before
+    seq 600 | awk '{printf "{\"event_type\":\"T\",\"data\":\"%0100d\"}\n", $1}' | esdb-append -q --batch 50 other
+    cut_before 4 a --ignore-subscriptions
+    esdb-scavenge -q
+    gives 3 old --name before --strict
+    run -9 old --name after
+}
+
+@test "version 1.4 goes on from the snapshots and projections that a changed fold has saved" {
+    needs_release 1.4.0 esdb-fold esdb-verify
+    outlive_events a --upcast
+    projection_outlives_events -t Paid --upcast
+    multiply 2
+    new a --upcast --keep-state="$kind" --save-snapshot
+    new --name p 's-*' --upcast --keep-state
+    put a 1
+    TYPE=Tip put s-1 4
+    "$OLD/esdb-verify" "$ESDB_STORE"
+    PATH=$OLD:$PATH gives 23 new a --upcast --strict --save-snapshot
+    PATH=$OLD:$PATH gives 43 new --name p --strict
+    gives 23 new a --upcast --strict
+    gives 43 new --name p --strict
+}
