@@ -343,6 +343,9 @@ class Store:
     ) -> Aggregate:
         """The stream's latest snapshot from save_snapshot(), all later events, and the version to expect.
 
+        Its own snapshot is one that was saved with the `read_at` of an Aggregate. It prefers that to a newer one of another
+        program, unless events between the two are gone.
+
         Raises Incomplete if one of these events is missing. With `skip_erased`, erased events are left out instead.
         `archive` says where to find events that retention has removed, as for read()."""
         chosen = {
