@@ -157,22 +157,23 @@ static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *st
     return rc;
 }
 
+static int put_stream_first(void *text, const struct esdb_event *e) {
+    struct esdb_fold_skipped named;
+    snprintf(named.text, sizeof named.text, "%.*s: %.389s", (int)MIN(e->stream_id.len, 120), e->stream_id.at,
+             (char *)text);
+    memcpy(text, named.text, sizeof named.text);
+    return ESDB_END;
+}
+
 /* Events wait for jq without the names of their streams, so a state of several streams has to look that name up. */
 static void name_invalid_event(const esdb_fold *f, esdb *db, char text[sizeof f->skipped.text]) {
-    char named[sizeof f->skipped.text];
     struct esdb_query q;
-    struct esdb_event e;
-    esdb_cursor *c;
+    if (f->unnamed_end == 0)
+        return;
     esdb_query_init(&q);
     q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
     q.from_position = q.to_position = f->unnamed_end - 1;
-    if (f->unnamed_end == 0 || esdb_cursor_open(db, &q, &c, NULL) < 0)
-        return;
-    if (esdb_cursor_next(c, &e, NULL) == 0) {
-        snprintf(named, sizeof named, "%.*s: %.389s", (int)MIN(e.stream_id.len, 120), e.stream_id.at, text);
-        memcpy(text, named, sizeof named);
-    }
-    esdb_cursor_close(c);
+    (void)es_each_event(db, &q, put_stream_first, text, NULL);
 }
 
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
