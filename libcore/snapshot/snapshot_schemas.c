@@ -1,0 +1,107 @@
+/* snapshot_schemas.c: see snapshot_schemas.h. */
+#include "libcore/snapshot/snapshot_schemas.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "format/checksum.h"
+#include "format/event.h"
+#include "format/text/json_path.h"
+#include "libcore/base/number.h"
+#include "libcore/schema/schema_compare.h"
+#include "libcore/snapshot/snapshot.h"
+
+/* ---- of a fold ---- */
+
+static uint64_t add_texts(uint64_t chain, const struct esdb_text *texts, size_t count) {
+    chain = fmt_fold(chain, count);
+    for (size_t i = 0; i < count; i++)
+        chain = fmt_fold(chain, fmt_checksum(texts[i].at, texts[i].len));
+    return chain;
+}
+
+/* Adds all that upcasting depends on. A record that is not valid has only a name. */
+static uint64_t add_schema(uint64_t chain, const struct esdb_schema *def) {
+    chain = add_texts(chain, &def->event_type, 1);
+    if (def->version == 0)
+        return chain;
+    chain = add_texts(chain, def->former_types, def->former_type_count);
+    return add_texts(chain, def->steps, def->version - 1);
+}
+
+struct esdb_text es_snapshot_schema_checksum(const esdb_schemas *schemas, struct esdb_text type,
+                                             char out[ES_SCHEMA_CHECKSUM_ROOM]) {
+    const struct esdb_schema *def = esdb_schemas_find(schemas, type);
+    uint64_t chain = 0;
+    if (fmt_text_is(type, ES_SNAPSHOT_ALL_TYPES)) {
+        for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
+            chain = add_schema(chain, esdb_schemas_at(schemas, i));
+    } else if (def) {
+        chain = add_schema(chain, def);
+    } else {
+        return FMT_TEXT("none");
+    }
+    snprintf(out, ES_SCHEMA_CHECKSUM_ROOM, "%016" PRIx64, chain);
+    return fmt_text(out);
+}
+
+bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded) {
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    if (!recorded.at || *recorded.at != '{')
+        return false;
+    for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
+        char name[FMT_EVENT_TYPE_MAX], room[ES_SCHEMA_CHECKSUM_ROOM];
+        struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
+        if (type.len > sizeof name || !fmt_json_string_equal(value, es_snapshot_schema_checksum(schemas, type, room)))
+            return false;
+    }
+    return true;
+}
+
+/* ---- of a program ---- */
+
+/* Compares the types for which `own` has a schema. */
+static bool treat_own_types_alike(const esdb_schemas *own, const esdb_schemas *other) {
+    for (size_t i = 0; own && esdb_schemas_at(own, i); i++)
+        if (!es_schemas_upcast_alike(own, other, esdb_schemas_at(own, i)->event_type))
+            return false;
+    return true;
+}
+
+/* Schemas are NULL where nothing is upcast. types: a JSON array; anything else stands for all types. */
+static bool treat_alike(const esdb_schemas *then, const esdb_schemas *now, struct esdb_text types) {
+    struct fmt_json_walk w;
+    struct esdb_text element;
+    if (!fmt_text_begins(types, "["))
+        return treat_own_types_alike(then, now) && treat_own_types_alike(now, then);
+    for (fmt_json_walk_init(&w, types); fmt_json_element(&w, &element);) {
+        char name[FMT_EVENT_TYPE_MAX];
+        const struct esdb_text type = {name, fmt_json_decode(element, name, sizeof name)};
+        if (type.len > sizeof name || !es_schemas_upcast_alike(then, now, type))
+            return false;
+    }
+    return true;
+}
+
+int es_aggregate_snapshot_fits_schemas(esdb *db, const struct esdb_snapshot *s, const esdb_schemas *now,
+                                       struct esdb_error *err) {
+    const struct esdb_text record = fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE);
+    esdb_schemas *then = NULL;
+    uint64_t end = s->position; /* without a record, the snapshot is taken to have fitted when it was saved */
+    const bool was_upcast = record.at ? es_json_number(record, "upcast_at", &end) : now != NULL;
+    int rc = was_upcast && end > 0 ? esdb_schemas_open(db, end - 1, &then, err) : 0;
+    if (rc == 0)
+        rc = treat_alike(then, now, fmt_json_get(record, "types"));
+    esdb_schemas_close(then);
+    return rc;
+}
+
+int es_aggregate_snapshot_fits(esdb *db, const struct esdb_snapshot *s, bool upcasts, struct esdb_error *err) {
+    esdb_schemas *now = NULL;
+    int rc = upcasts ? esdb_schemas_open(db, UINT64_MAX, &now, err) : 0;
+    if (rc == 0)
+        rc = es_aggregate_snapshot_fits_schemas(db, s, now, err);
+    esdb_schemas_close(now);
+    return rc;
+}

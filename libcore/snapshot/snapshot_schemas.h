@@ -1,0 +1,29 @@
+/* snapshot_schemas.h: whether the state in a snapshot was made from events in the form that the schemas give them now. The
+ * snapshot's metadata says how its events were upcast (FORMAT.md, "Snapshots"). Only their types are compared, because the
+ * snapshot may be all that is left of them. */
+#ifndef ES_SNAPSHOT_SCHEMAS_H
+#define ES_SNAPSHOT_SCHEMAS_H
+
+#include "libcore/esdb.h"
+
+/* ---- of a fold, which records a checksum for each type in the member "schemas" ---- */
+
+#define ES_SNAPSHOT_ALL_TYPES "*" /* no schema has this name */
+#define ES_SCHEMA_CHECKSUM_ROOM 17
+
+struct esdb_text es_snapshot_schema_checksum(const esdb_schemas *schemas, struct esdb_text type,
+                                             char out[ES_SCHEMA_CHECKSUM_ROOM]);
+
+/* `recorded` is the value of that member. */
+bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded);
+
+/* ---- of a program, which records when it has read the schemas. These return 1 if the snapshot fits, 0, or an error. ---- */
+
+/* upcasts: the load does so, with the current schemas. */
+int es_aggregate_snapshot_fits(esdb *db, const struct esdb_snapshot *s, bool upcasts, struct esdb_error *err);
+
+/* The same for a load that upcasts with `now`; NULL: it does not upcast. */
+int es_aggregate_snapshot_fits_schemas(esdb *db, const struct esdb_snapshot *s, const esdb_schemas *now,
+                                       struct esdb_error *err);
+
+#endif
