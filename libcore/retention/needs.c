@@ -1,12 +1,9 @@
 /* needs.c: see needs.h. */
 #include "libcore/retention/needs.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "format/system_streams.h"
-#include "format/text/json_path.h"
 #include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/index/stream_names.h"
@@ -14,7 +11,6 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
 #include "libcore/retention/saved_projections.h"
-#include "libcore/snapshot/snapshot.h"
 #include "libcore/store/range_check.h"
 
 struct question {
@@ -65,6 +61,13 @@ static int ask_newest_snapshot(const struct question *q, struct esdb_error *err)
     return newest >= 0 ? ask_aggregate(q, err) : 0;
 }
 
+bool es_is_held_for_aggregate(esdb *db, const struct esdb_cut *cut) {
+    int64_t newest;
+    bool ever;
+    return cut->held == ESDB_HELD_BY_SNAPSHOT && es_newest_snapshot(db, cut->stream_id, &newest, &ever, NULL) == 0 &&
+           newest >= (int64_t)cut->before;
+}
+
 static int ask_consumers(const struct question *q, const struct es_holds *holds, struct esdb_error *err) {
     struct esdb_text holder;
     assert(holds);
@@ -72,105 +75,101 @@ static int ask_consumers(const struct question *q, const struct es_holds *holds,
     return position == UINT64_MAX ? 0 : answer_from(q, ES_NEED_CONSUMER, holder, position, err);
 }
 
-/* ---- snapshots: each kind of fold can only continue from its own ---- */
+/* ---- snapshots: each reader can only continue from its own kind ---- */
 
-struct saver {
-    struct esdb_text signature; /* empty: programs */
-    uint64_t kept_end;          /* its best snapshot that outlasts the loss covers the versions before this; 0: none */
-    uint64_t erased_end;        /* likewise for those that are erased */
-};
-
-struct savers {
+/* Selects either the snapshots that a loss erases, which readers may no longer see, or those that it keeps. */
+struct selection {
+    const struct es_loss *loss;
     struct esdb_text stream;
-    struct es_buffer list; /* struct saver */
-    struct es_pool texts;
+    bool of_erased;
 };
 
-/* NULL: out of memory. */
-static struct saver *saver_of(struct savers *all, const struct fmt_snapshot *s) {
-    const struct esdb_text json = fmt_json_get(s->metadata, "fold");
-    struct saver added = {.signature = json.at ? json : FMT_TEXT("")};
-    for (ES_EACH(saver, known, all->list))
-        if (fmt_text_equal(known->signature, added.signature))
-            return known;
-    if (es_pool_keep(&all->texts, &added.signature) < 0 || es_buffer_add(&all->list, &added, sizeof added) < 0)
-        return NULL;
-    return (struct saver *)(void *)(all->list.at + all->list.len) - 1;
+static int is_selected(const void *context, const struct esdb_event *e, const struct fmt_snapshot *s,
+                       struct esdb_error *err) {
+    const struct selection *selection = context;
+    const struct es_loss *loss = selection->loss;
+    bool is_erased = false;
+    int rc = 0;
+    if (loss->kind == ES_LOSS_ERASURE && !fmt_is_link_stream(selection->stream))
+        is_erased = s->version >= loss->from;
+    else if (loss->kind == ES_LOSS_ERASURE && loss->epoch_us <= e->epoch_us)
+        rc = es_link_sources_include(s->sources, loss->stream, &is_erased, err);
+    return rc < 0 ? rc : is_erased == selection->of_erased;
 }
 
-static int erases_snapshot(const struct es_loss *loss, struct esdb_text stream, const struct esdb_event *e,
-                           const struct fmt_snapshot *s, bool *out, struct esdb_error *err) {
-    *out = false;
-    if (loss->kind != ES_LOSS_ERASURE)
-        return 0;
-    if (fmt_is_link_stream(stream))
-        return loss->epoch_us <= e->epoch_us ? es_link_sources_include(s->sources, loss->stream, out, err) : 0;
-    *out = s->version >= loss->from;
-    return 0;
-}
-
-/* Notes either the snapshots that are erased, which readers may no longer see, or those that are kept. */
-static int list_savers(const struct question *q, bool of_erased, struct savers *all, struct esdb_error *err) {
+static int collect(esdb *db, const struct selection *selection, struct es_snapshot_kinds *out, struct esdb_error *err) {
     struct es_snapshot_walk w;
-    struct esdb_event e;
-    struct fmt_snapshot s;
-    int rc = of_erased ? es_snapshot_walk_init_with_stale(&w, q->db, all->stream, err)
-                       : es_snapshot_walk_init(&w, q->db, all->stream, UINT64_MAX, err);
-    while (rc == 0 && (rc = es_snapshot_walk_next(&w, &e, &s, err)) == 0) {
-        struct saver *saver = saver_of(all, &s);
-        bool is_erased = false;
-        if (!saver) {
-            rc = es_fail(err, -ENOMEM, "snapshots");
-            break;
-        }
-        rc = erases_snapshot(q->loss, all->stream, &e, &s, &is_erased, err);
-        if (is_erased)
-            saver->erased_end = MAX(saver->erased_end, s.version + 1);
-        else if (!of_erased)
-            saver->kept_end = MAX(saver->kept_end, s.version + 1);
-    }
+    int rc = selection->of_erased ? es_snapshot_walk_init_with_stale(&w, db, selection->stream, err)
+                                  : es_snapshot_walk_init(&w, db, selection->stream, UINT64_MAX, err);
+    out->db = db;
+    out->as_of = UINT64_MAX;
+    if (rc == 0)
+        rc = es_snapshot_kinds_collect(out, &w, is_selected, selection, err);
     es_snapshot_walk_release(&w);
-    return rc == ESDB_END ? 0 : rc;
+    return rc;
 }
 
-/* The stream begins at version `begin`, and the log has it from `first` on. One that was stranded earlier is not reported again. */
-static bool is_stranded(const struct es_loss *loss, const struct saver *s, uint64_t begin, uint64_t first) {
-    const bool loses_next = loss->from <= s->kept_end && s->kept_end < loss->before;
-    if (loss->kind == ES_LOSS_REMOVAL)
-        return loses_next;
-    if (s->kept_end >= first)
-        return false;
-    if (loss->kind == ES_LOSS_ERASURE)
-        return s->erased_end >= first;
-    return loses_next || (loss->from <= begin && begin < loss->before);
+static bool is_lost(const struct es_loss *loss, uint64_t version) {
+    return loss->from <= version && version < loss->before;
 }
 
-static int ask_snapshots(const struct question *q, struct esdb_text stream, struct esdb_error *err) {
-    const bool erases = q->loss->kind == ES_LOSS_ERASURE;
-    struct savers all = {.stream = stream};
+/* A reader that was stranded earlier is not reported again, unless events go on the strength of its snapshot. */
+static void answer_for_removal(const struct question *q, const struct es_snapshot_kind *kind) {
+    const uint64_t next = kind->latest.end;
+    if (is_lost(q->loss, next))
+        answer(q, ES_NEED_SNAPSHOT, kind->fold, next);
+    else if (next >= q->loss->before && kind->fitting.end < q->loss->before)
+        answer(q, ES_NEED_UNFIT_SNAPSHOT, kind->fold, q->loss->from);
+}
+
+static void answer_for_expiry(const struct question *q, const struct es_snapshot_kinds *all,
+                              const struct es_snapshot_kind *kind) {
+    const uint64_t next = kind->latest.end;
+    const enum es_need_kind need =
+        es_snapshot_is_followed(all, kind->latest) ? ES_NEED_UNFIT_SNAPSHOT : ES_NEED_SNAPSHOT;
+    if (!es_snapshot_kinds_serve(all, kind) && (is_lost(q->loss, next) || is_lost(q->loss, all->begin)))
+        q->fn(q->context, &(struct es_need){need, kind->fold, q->loss->stream, next});
+}
+
+static int ask_erased_snapshots(const struct question *q, struct es_needs *n, struct esdb_text stream,
+                                struct esdb_error *err) {
+    const int rc = collect(q->db, &(struct selection){q->loss, stream, true}, &n->erased, err);
+    for (ES_EACH(es_snapshot_kind, kind, n->erased.list))
+        if (rc == 0 && !kind->is_replaced && es_snapshot_is_followed(&n->erased, kind->latest) &&
+            !es_snapshot_kinds_serve(&n->kept, kind))
+            q->fn(q->context, &(struct es_need){ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first});
+    return rc;
+}
+
+static int ask_snapshots(const struct question *q, struct es_needs *n, struct esdb_text stream,
+                         struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     int rc = es_tombstones_of(q->db, stream, UINT64_MAX, &tombstones, err);
     if (rc != 0)
         return rc;
-    const uint64_t begin = es_stream_begin(stream, &tombstones), first = tombstones.truncated_before;
-    if (q->loss->kind != ES_LOSS_REMOVAL && first <= begin) /* any state can be computed from the log */
-        return 0;
-    rc = list_savers(q, false, &all, err);
-    if (rc == 0 && erases)
-        rc = list_savers(q, true, &all, err);
-    for (ES_EACH(saver, s, all.list))
-        if (rc == 0 && is_stranded(q->loss, s, begin, first))
-            q->fn(q->context, &(struct es_need){ES_NEED_SNAPSHOT, s->signature, stream, erases ? first : s->kept_end});
-    es_buffer_release(&all.list);
-    es_pool_release(&all.texts);
-    return rc;
+    if (q->loss->kind != ES_LOSS_REMOVAL && tombstones.truncated_before <= es_stream_begin(stream, &tombstones))
+        return 0; /* any state can be computed from the log */
+    rc = collect(q->db, &(struct selection){q->loss, stream, false}, &n->kept, err);
+    if (rc != 0)
+        return rc;
+    if (q->loss->kind == ES_LOSS_ERASURE)
+        return ask_erased_snapshots(q, n, stream, err);
+    for (ES_EACH(es_snapshot_kind, kind, n->kept.list)) {
+        if (kind->is_replaced)
+            continue;
+        if (q->loss->kind == ES_LOSS_REMOVAL)
+            answer_for_removal(q, kind);
+        else
+            answer_for_expiry(q, &n->kept, kind);
+    }
+    return 0;
 }
 
 static int ask_snapshots_of_links(const struct question *q, struct es_needs *n, struct esdb_error *err) {
     int rc = n->has_links ? 0 : es_stream_names(q->db, FMT_TEXT(FMT_LINK_PREFIX), &n->links, &n->link_count, err);
     n->has_links = rc == 0;
     for (size_t i = 0; rc == 0 && i < n->link_count; i++)
-        rc = ask_snapshots(q, n->links[i], err);
+        rc = ask_snapshots(q, n, n->links[i], err);
     return rc;
 }
 
@@ -238,7 +237,7 @@ int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds
     if (rc == 0 && kinds & ES_NEED_CONSUMER)
         rc = ask_consumers(&q, n->holds, err);
     if (rc == 0 && kinds & ES_NEED_SNAPSHOT)
-        rc = ask_snapshots(&q, loss->stream, err);
+        rc = ask_snapshots(&q, n, loss->stream, err);
     if (rc == 0 && kinds & ES_NEED_SNAPSHOT && loss->kind == ES_LOSS_ERASURE)
         rc = ask_snapshots_of_links(&q, n, err);
     if (rc == 0 && kinds & (ES_NEED_PROJECTION | ES_NEED_REBUILD))
@@ -250,5 +249,7 @@ void es_needs_release(struct es_needs *n) {
     es_saved_projections_release(&n->projections);
     es_buffer_release(&n->noted);
     es_pool_release(&n->texts);
+    es_snapshot_kinds_release(&n->kept);
+    es_snapshot_kinds_release(&n->erased);
     free(n->links);
 }

@@ -8,7 +8,8 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/base/pool.h"
-#include "libcore/esdb.h"
+#include "libcore/base/warning.h"
+#include "libcore/snapshot/kinds.h"
 
 /* The versions from .. before - 1 of a stream. */
 struct es_loss {
@@ -28,10 +29,11 @@ enum es_need_kind {
     ES_NEED_NEWER_SNAPSHOT = 1 << 1, /* no snapshot covers the events, or the aggregate's own does not */
     ES_NEED_CONSUMER = 1 << 2,       /* the subscription, parked event, link or projection that is furthest behind */
     /* These are saved states that the loss leaves unable to go on. */
-    ES_NEED_SNAPSHOT = 1 << 3,   /* the snapshots of one kind of fold, or those of programs */
-    ES_NEED_PROJECTION = 1 << 4, /* it has not folded the events yet */
-    ES_NEED_REBUILD = 1 << 5,    /* a projection must start over, and lacks events for that */
-    ES_NEEDS_OF_STATES = ES_NEED_SNAPSHOT | ES_NEED_PROJECTION | ES_NEED_REBUILD
+    ES_NEED_SNAPSHOT = 1 << 3,       /* the snapshots of one kind of fold, or those of programs */
+    ES_NEED_PROJECTION = 1 << 4,     /* it has not folded the events yet */
+    ES_NEED_REBUILD = 1 << 5,        /* a projection must start over, and lacks events for that */
+    ES_NEED_UNFIT_SNAPSHOT = 1 << 6, /* the snapshot that covers the events was made with other schemas */
+    ES_NEEDS_OF_STATES = ES_NEED_SNAPSHOT | ES_NEED_UNFIT_SNAPSHOT | ES_NEED_PROJECTION | ES_NEED_REBUILD
 };
 
 struct es_need {
@@ -51,7 +53,8 @@ struct es_needs {
     struct es_buffer projections; /* struct es_saved_projection */
     struct es_buffer noted;       /* for es_needs_warn() */
     struct es_pool texts;
-    struct esdb_error doubt; /* why es_needs_note() could not tell */
+    struct es_snapshot_kinds kept, erased; /* of the last stream, by what the loss does to them */
+    struct esdb_error doubt;               /* why es_needs_note() could not tell */
 };
 void es_needs_release(struct es_needs *n);
 
@@ -62,7 +65,24 @@ typedef void es_need_fn(void *context, const struct es_need *need);
 int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds, es_need_fn *fn, void *context,
                   struct esdb_error *err);
 
+/* Returns whether a snapshot covers the events that a cut keeps, and only the older one of an aggregate holds them back. */
+bool es_is_held_for_aggregate(esdb *db, const struct esdb_cut *cut);
+
 /* ---- needs_warning.c ---- */
+
+/* The first few of any number of streams. All zero: none. */
+#define ES_FEW_STREAMS 3
+struct es_few_streams {
+    struct esdb_text names[ES_FEW_STREAMS]; /* borrowed */
+    uint64_t count;
+};
+void es_few_streams_add(struct es_few_streams *f, struct esdb_text stream);
+
+/* These write a part of a message, and return `out`. `fold` is as in struct es_snapshot_kind. */
+#define ES_SAVER_ROOM 128
+const char *es_few_streams_print(const struct es_few_streams *f, char out[ES_WARNING_ROOM]);
+const char *es_name_saver(struct esdb_text fold, char out[ES_SAVER_ROOM]);
+const char *es_advise_on_unfit(struct esdb_text fold, char out[ES_WARNING_ROOM]);
 
 #define ES_REBUILD_ADVICE \
     "If the events are archived, run it once with --with-archive. Otherwise, --change starts over without them."

@@ -5,7 +5,9 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/base/each.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/erased_event.h"
@@ -13,6 +15,50 @@
 #include "libcore/retention/retention.h"
 
 #define SUBJECT_ROOM (FMT_STREAM_NAME_MAX + 32)
+
+/* ---- parts of messages ---- */
+
+void es_few_streams_add(struct es_few_streams *f, struct esdb_text stream) {
+    if (f->count < ES_FEW_STREAMS)
+        f->names[f->count] = stream;
+    f->count++;
+}
+
+/* Long names must leave room for the rest of the message. */
+const char *es_few_streams_print(const struct es_few_streams *f, char out[ES_WARNING_ROOM]) {
+    size_t len = 0, named = 0;
+    for (; named < MIN(f->count, ES_FEW_STREAMS) && len + f->names[named].len <= FMT_STREAM_NAME_MAX; named++)
+        len += (size_t)snprintf(out + len, ES_WARNING_ROOM - len, "%s%.*s", named > 0 ? ", " : "",
+                                (int)f->names[named].len, f->names[named].at);
+    assert(named > 0);
+    if (f->count > named)
+        snprintf(out + len, ES_WARNING_ROOM - len, " and %" PRIu64 " other stream%s", f->count - named,
+                 f->count - named == 1 ? "" : "s");
+    return out;
+}
+
+const char *es_name_saver(struct esdb_text fold, char out[ES_SAVER_ROOM]) {
+    snprintf(out, ES_SAVER_ROOM, "%s%.*s", fold.len > 0 ? "the fold " : "a program", (int)fold.len, fold.at);
+    return out;
+}
+
+const char *es_advise_on_unfit(struct esdb_text fold, char out[ES_WARNING_ROOM]) {
+    char room[ES_SAVER_ROOM];
+    const struct esdb_text kind = {room,
+                                   fmt_text_begins(fold, "\"") ? fmt_json_decode(fold, room, sizeof room) : SIZE_MAX};
+    if (kind.len > sizeof room)
+        snprintf(out, ES_WARNING_ROOM,
+                 "let it load the stream from the archives, or convert the state that esdb-snapshot load prints, and "
+                 "save a new snapshot");
+    else
+        snprintf(out, ES_WARNING_ROOM,
+                 "run it once with --save-snapshot, and with --with-archive if the events are archived, or else with "
+                 "--keep-state=%s",
+                 ES_SHELL_TEXT(kind));
+    return out;
+}
+
+/* ---- saved states ---- */
 
 struct noted {
     struct es_need need; /* in the first stream */
@@ -52,12 +98,10 @@ void es_needs_note(struct es_needs *n, const struct es_loss *loss) {
 }
 
 static void warn_of_snapshot(const struct noted *s, const char *streams, bool is_dry_run) {
-    const struct esdb_text signature = s->need.name;
     const char *advice = "if they are archived, save a new one from the archives with the program that saved the old "
                          "one (for esdb-fold, use --with-archive --save-snapshot)";
-    char saver[SUBJECT_ROOM] = "a program";
-    if (signature.len > 0)
-        snprintf(saver, sizeof saver, "the fold %.*s", (int)signature.len, signature.at);
+    char saver[ES_SAVER_ROOM];
+    es_name_saver(s->need.name, saver);
     if (s->is_erased)
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
                 "%s: no snapshot %s left of the events before version %" PRIu64 " for %s; %s", streams,
@@ -67,6 +111,14 @@ static void warn_of_snapshot(const struct noted *s, const char *streams, bool is
                 "%s: %s %s no longer continue from its snapshot of version %" PRIu64 " without the removed events; %s",
                 streams, saver, is_dry_run ? "could" : "can", s->need.version - 1,
                 is_dry_run ? "let it save a newer snapshot first" : advice);
+}
+
+static void warn_of_unfit_snapshot(const struct noted *s, const char *streams, bool is_dry_run) {
+    char saver[ES_SAVER_ROOM], advice[ES_WARNING_ROOM];
+    es_warn(ES_WARN_AFFECTED_CONSUMERS,
+            "%s: %s %s go on without the removed events, because its snapshot was made with other schemas; %s", streams,
+            es_name_saver(s->need.name, saver), is_dry_run ? "could not" : "cannot",
+            is_dry_run ? "let it save a newer snapshot first" : es_advise_on_unfit(s->need.name, advice));
 }
 
 static void warn_of_projection(const struct noted *p, const char *streams, bool is_dry_run) {
@@ -89,6 +141,8 @@ void es_needs_warn(const struct es_needs *n, bool is_dry_run) {
                  state->has_other_streams ? " and other streams" : "");
         if (state->need.kind == ES_NEED_SNAPSHOT)
             warn_of_snapshot(state, streams, is_dry_run);
+        else if (state->need.kind == ES_NEED_UNFIT_SNAPSHOT)
+            warn_of_unfit_snapshot(state, streams, is_dry_run);
         else
             warn_of_projection(state, streams, is_dry_run);
     }
@@ -126,11 +180,13 @@ void es_needs_warn_of_erasures(esdb *db, uint64_t position) {
 
 /* ---- size limits ---- */
 
-static void warn_of_holder(const struct esdb_cut *cut, uint64_t count) {
+static void warn_of_holder(esdb *db, const struct esdb_cut *cut, uint64_t count) {
     char until[SUBJECT_ROOM + 80] = "a newer snapshot covers them (--no-require-snapshot removes them)";
     if (cut->held == ESDB_HELD_BY_SUBSCRIPTION)
         snprintf(until, sizeof until, "the subscription %.*s has processed them (--ignore-subscriptions removes them)",
                  (int)cut->holder.len, cut->holder.at);
+    else if (es_is_held_for_aggregate(db, cut))
+        snprintf(until, sizeof until, "the program that loads it as an aggregate saves a newer snapshot");
     es_warn_once(ES_WARN_BACKLOG,
                  "the size limit takes younger events of other streams, because %.*s keeps %" PRIu64
                  " older event%s until %s",
@@ -154,6 +210,6 @@ int es_needs_warn_of_holder(esdb *db, const esdb_plan *candidates, uint64_t posi
         }
     }
     if (largest)
-        warn_of_holder(largest, most);
+        warn_of_holder(db, largest, most);
     return 0;
 }

@@ -1,11 +1,15 @@
-/* spared.h: the snapshots that a pruning must leave.
+/* spared.h: the snapshots that neither a pruning nor a policy removes.
  *
- * A reader can continue only from its own kind of snapshot, so a pruning spares that of an aggregate and, once the first events of
- * the stream are gone, the newest of each kind that the remaining events follow without a gap. */
+ * Once the first events of a stream are gone, these are the ones that matter (kinds.h), and the later ones that other schemas have
+ * made, from which --keep-state continues. That of an aggregate is spared earlier too, because it holds the later events back.
+ * A program's snapshot of the same version takes the place of a kind's own, which is how personal data is purged from a state. */
 #ifndef ES_SNAPSHOT_SPARED_H
 #define ES_SNAPSHOT_SPARED_H
 
-#include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/kinds.h"
+
+/* Adds them to *out, as struct es_snapshot_place, some of them twice. 0 or -ENOMEM. */
+int es_snapshots_spare(const struct es_snapshot_kinds *k, struct es_buffer *out);
 
 /* Narrows a range of versions to the highest run of snapshots in it that need not be spared. `list` has the candidates, highest
  * version first. ESDB_END: all are spared. */

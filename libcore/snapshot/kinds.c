@@ -1,0 +1,131 @@
+/* kinds.c: see kinds.h. Snapshots arrive in the order of a walk, the last one saved first. */
+#include "libcore/snapshot/kinds.h"
+
+#include <errno.h>
+
+#include "format/text/json_path.h"
+#include "libcore/base/each.h"
+#include "libcore/base/number.h"
+#include "libcore/index/link_stream.h"
+#include "libcore/snapshot/snapshot_schemas.h"
+
+static struct es_snapshot_kind *find(const struct es_snapshot_kinds *k, struct esdb_text fold, bool is_aggregate) {
+    for (ES_EACH(es_snapshot_kind, kind, k->list))
+        if (kind->is_aggregate == is_aggregate && fmt_text_equal(kind->fold, fold))
+            return kind;
+    return NULL;
+}
+
+/* Adds the kind unless it is known. 0 or -ENOMEM. */
+static int add_kind(struct es_snapshot_kinds *k, struct es_snapshot_kind kind) {
+    if (find(k, kind.fold, kind.is_aggregate))
+        return 0;
+    const int rc = es_pool_keep(&k->texts, &kind.fold);
+    return rc < 0 ? rc : es_buffer_add(&k->list, &kind, sizeof kind);
+}
+
+static struct es_snapshot_place correction_of(const struct es_snapshot_kinds *k, struct es_snapshot_place s) {
+    for (ES_EACH(es_snapshot_place, later, k->by_programs))
+        if (later->end == s.end)
+            return *later;
+    return (struct es_snapshot_place){0};
+}
+
+/* Returns 1 if the reader that saved the snapshot would accept it with the schemas as they are, 0, or an error. */
+static int fits_schemas(struct es_snapshot_kinds *k, const struct es_snapshot_kind *kind, const struct esdb_snapshot *s,
+                        struct esdb_error *err) {
+    const struct esdb_text checksums = fmt_json_get(s->metadata, "schemas");
+    uint64_t upcast_at;
+    const bool upcasts = kind->is_aggregate
+                             ? es_json_number(fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE), "upcast_at", &upcast_at)
+                             : kind->fold.len > 0 && checksums.at;
+    if (!upcasts)
+        return 1;
+    const int rc = k->schemas ? 0 : esdb_schemas_open(k->db, k->as_of, &k->schemas, err);
+    if (rc < 0)
+        return rc;
+    if (kind->is_aggregate)
+        return es_aggregate_snapshot_fits_schemas(k->db, s, k->schemas, err);
+    return es_snapshot_schemas_are_unchanged(k->schemas, checksums);
+}
+
+static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e, const struct fmt_snapshot *s,
+                        struct esdb_error *err) {
+    const struct es_snapshot_place place = {s->version + 1, e->version, e->position};
+    const struct esdb_text fold = fmt_json_get(s->metadata, "fold"), replaced = fmt_json_get(s->metadata, "replaces");
+    const struct es_snapshot_kind own = {.fold = fold.at ? fold : FMT_TEXT(""),
+                                         .is_aggregate =
+                                             !fold.at && fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE).at};
+    int rc = add_kind(k, own);
+    if (rc == 0 && fold.at && replaced.at)
+        rc = add_kind(k, (struct es_snapshot_kind){.fold = replaced, .is_replaced = true});
+    if (rc < 0)
+        return es_fail(err, rc, "snapshots");
+
+    struct es_snapshot_kind *kind = find(k, own.fold, own.is_aggregate);
+    if (place.end > kind->latest.end) {
+        kind->latest = place;
+        kind->correction = correction_of(k, place);
+    }
+    if (!fold.at && !own.is_aggregate && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
+        return es_fail(err, -ENOMEM, "snapshots");
+    if (place.end > kind->fitting.end)
+        rc = fits_schemas(k, kind, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
+    if (rc == 1)
+        kind->fitting = place;
+    return rc < 0 ? rc : 0;
+}
+
+static bool is_later(struct es_snapshot_place a, struct es_snapshot_place b) {
+    return a.end != b.end ? a.end > b.end : a.record > b.record;
+}
+
+/* A program that does not load aggregates takes the latest snapshot, so an aggregate's supersedes its own. */
+static void supersede_programs(struct es_snapshot_kinds *k) {
+    struct es_snapshot_kind *programs = find(k, FMT_TEXT(""), false);
+    const struct es_snapshot_kind *aggregates = find(k, FMT_TEXT(""), true);
+    if (programs && aggregates && is_later(aggregates->latest, programs->latest))
+        programs->is_replaced = true;
+}
+
+int es_snapshot_kinds_collect(struct es_snapshot_kinds *k, struct es_snapshot_walk *w, es_snapshot_accept_fn *accept,
+                              const void *context, struct esdb_error *err) {
+    struct esdb_event e;
+    struct fmt_snapshot s;
+    int rc;
+    k->list.len = k->by_programs.len = 0;
+    es_pool_release(&k->texts);
+    k->begin = es_stream_begin(w->stream, &w->tombstones);
+    k->first = w->tombstones.truncated_before;
+    while ((rc = es_snapshot_walk_next(w, &e, &s, err)) == 0) {
+        rc = accept ? accept(context, &e, &s, err) : 1;
+        if (rc == 1)
+            rc = add_snapshot(k, &e, &s, err);
+        if (rc < 0)
+            return rc;
+    }
+    supersede_programs(k);
+    return rc == ESDB_END ? 0 : rc;
+}
+
+int es_snapshot_kinds_load(struct es_snapshot_kinds *k, struct esdb_text stream, struct esdb_error *err) {
+    struct es_snapshot_walk w;
+    int rc = es_snapshot_walk_init(&w, k->db, stream, k->as_of, err);
+    if (rc == 0)
+        rc = es_snapshot_kinds_collect(k, &w, NULL, NULL, err);
+    es_snapshot_walk_release(&w);
+    return rc;
+}
+
+void es_snapshot_kinds_release(struct es_snapshot_kinds *k) {
+    es_buffer_release(&k->list);
+    es_buffer_release(&k->by_programs);
+    es_pool_release(&k->texts);
+    esdb_schemas_close(k->schemas);
+    k->schemas = NULL;
+}
+
+bool es_snapshot_kinds_serve(const struct es_snapshot_kinds *k, const struct es_snapshot_kind *reader) {
+    const struct es_snapshot_kind *own = find(k, reader->fold, reader->is_aggregate);
+    return !es_snapshot_kinds_lack_events(k) || (own && es_snapshot_is_followed(k, own->fitting));
+}
