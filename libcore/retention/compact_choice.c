@@ -1,5 +1,7 @@
 #include "libcore/retention/compact_choice.h"
 
+#include <sys/param.h>
+
 #include "format/system_streams.h"
 #include "libcore/stream/closed_notes.h"
 
@@ -31,8 +33,10 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
     int rc = is_superseded(c, e->stream_id, e->version, &is_obsolete, &c->problem);
     if (rc < 0)
         return rc;
-    if (is_obsolete)
-        return ES_REMOVE;
+    if (is_obsolete || es_superseded_empties(&c->superseded, e)) {
+        es_superseded_warn_of_loss(&c->superseded, e);
+        return is_obsolete ? ES_REMOVE : ES_BLANK;
+    }
     if (es_replaced_next_emptied(&c->replaced, e->stream_id, e->version) == e->version)
         return ES_BLANK;
     if (c->superseded.empties_last && e->version == c->superseded.before)
@@ -149,6 +153,19 @@ static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb
     return rc == ESDB_END || rc == ESDB_ECORRUPT ? 0 : rc;
 }
 
+/* Sets *out if the segment contains snapshots that are still to be emptied. */
+static int snapshots_change(struct es_compaction *c, struct es_view *v, const struct es_stream_slot *s, bool *out,
+                            struct esdb_error *err) {
+    const uint64_t end = MIN(s->first_version + s->count, c->superseded.emptied_before);
+    int rc = 0;
+    for (uint64_t version = s->first_version; rc == 0 && !*out && version < end; version++) {
+        struct fmt_event e;
+        rc = read_nth(c, v, s, (uint32_t)(version - s->first_version), &e, err);
+        *out = rc == 0 && es_superseded_empties(&c->superseded, &e);
+    }
+    return rc == ESDB_END ? 0 : rc;
+}
+
 /* Sets *out if the segment contains obsolete events of a system stream. */
 static int superseded_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                              const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
@@ -156,6 +173,8 @@ static int superseded_change(struct es_compaction *c, struct es_view *v, struct 
     if (!fmt_is_system(name))
         return 0;
     int rc = is_superseded(c, name, s->first_version, out, err);
+    if (rc == 0 && !*out)
+        rc = snapshots_change(c, v, s, out, err);
     if (rc < 0 || *out)
         return rc;
     const uint64_t replaced = es_replaced_next_emptied(&c->replaced, name, s->first_version);

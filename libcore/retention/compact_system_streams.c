@@ -1,16 +1,21 @@
 #include "libcore/retention/compact_system_streams.h"
 
+#include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "format/text/json_path.h"
 #include "libcore/append/remote.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/base/each.h"
+#include "libcore/base/warning.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/retention.h"
-#include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/spared.h"
 #include "libcore/subscription/parked.h"
 #include "libcore/subscription/subscription.h"
 
@@ -165,40 +170,77 @@ static int by_policy(struct es_superseded *s, esdb *db, struct esdb_text stream,
     return rc;
 }
 
-/* Keeps the snapshot of the highest version of `stream`, because events that it covers may have been removed
- * already. */
-static int keep_highest(esdb *db, struct esdb_text stream, uint64_t end_position, uint64_t *before,
-                        struct esdb_error *err) {
+/* Spares the snapshot of the highest version of `stream`, by which a scavenge decides. ESDB_END: it was not found, or the stream is
+ * deleted, so that none can be given up. */
+static int spare_highest(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
+                         struct esdb_error *err) {
     struct es_snapshot_walk w;
     struct fmt_snapshot found;
     struct esdb_event e;
     int rc = es_snapshot_walk_init(&w, db, stream, end_position - 1, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = es_snapshot_walk_next(&w, &e, &found, err)) == 0)
+    while (rc == 0 && (rc = es_snapshot_walk_next(&w, &e, &found, err)) == 0)
         if (w.has_latest && found.version == w.latest)
             break;
-    if (rc == 0 && e.version < *before)
-        *before = e.version;
-    else if (rc == ESDB_END && (w.has_latest || !w.begun))
-        *before = 0;
+    if (rc == 0) {
+        const struct es_snapshot_place highest = {found.version + 1, e.version, e.position};
+        es_buffer_add(&s->spared, &highest, sizeof highest);
+    }
     es_snapshot_walk_release(&w);
-    return rc == ESDB_END ? 0 : rc;
+    return rc == ESDB_END && w.begun && !w.has_latest ? 0 : rc;
 }
 
-/* Likewise for the snapshot from which the stream is loaded as an aggregate, which cannot start from that of a fold. */
-static int keep_aggregate(esdb *db, struct esdb_text stream, struct esdb_text records, uint64_t end_position,
-                          uint64_t *before, struct esdb_error *err) {
-    struct esdb_snapshot s;
-    int64_t earlier;
-    int rc = es_snapshot_find_aggregate(db, stream, 0, end_position - 1, &s, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    rc = es_stream_version_before(db, records, s.position, &earlier, err);
+/* Lowers *before, which the policy has set, to the first snapshot that is spared. */
+static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
+                           uint64_t *before, struct esdb_error *err) {
+    if (s->kinds.as_of != end_position - 1)
+        es_snapshot_kinds_release(&s->kinds);
+    s->kinds.db = db;
+    s->kinds.as_of = end_position - 1;
+    int rc = spare_highest(s, db, stream, end_position, err);
     if (rc == 0)
-        *before = MIN(*before, (uint64_t)(earlier + 1));
-    esdb_snapshot_release(&s);
-    return rc;
+        rc = es_snapshot_kinds_load(&s->kinds, stream, err);
+    if (rc == 0 && es_snapshots_spare(&s->kinds, &s->spared) < 0)
+        rc = es_fail(err, -ENOMEM, "snapshots");
+    if (rc != 0) {
+        *before = 0;
+        return rc == ESDB_END ? 0 : rc;
+    }
+    s->emptied_before = *before;
+    for (ES_EACH(es_snapshot_place, spared, s->spared))
+        *before = MIN(*before, spared->record);
+    return 0;
+}
+
+static bool is_spared(const struct es_superseded *s, uint64_t record) {
+    for (ES_EACH(es_snapshot_place, spared, s->spared))
+        if (spared->record == record)
+            return true;
+    return false;
+}
+
+/* A deletion of snapshots stays, because a segment that was not compacted may still have them. */
+bool es_superseded_empties(const struct es_superseded *s, const struct fmt_event *e) {
+    return e->version < s->emptied_before && fmt_text_is(e->event_type, FMT_SNAPSHOT_SAVED) &&
+           !is_spared(s, e->version);
+}
+
+/* Only a fold without an initial state and without upcasting continues from the state that a program has saved in place of its own. */
+void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e) {
+    const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
+    if (e->version >= s->emptied_before || !es_snapshot_kinds_lack_events(&s->kinds))
+        return;
+    for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
+        const bool is_choosy =
+            fmt_text_find(kind->fold, FMT_TEXT(" init ")) || fmt_text_find(kind->fold, FMT_TEXT(" upcast"));
+        if (is_choosy && !kind->is_replaced && kind->fitting.record == e->version &&
+            es_snapshot_is_followed(&s->kinds, kind->fitting))
+            es_warn_once(
+                ES_WARN_AFFECTED_CONSUMERS,
+                "%.*s: the fold %.*s cannot go on, because a program has replaced its snapshot of version %" PRIu64
+                ", which the policy now removes. To let it continue from the program's state, save that with -m "
+                "fold=KIND",
+                (int)stream.len, stream.at, (int)kind->fold.len, kind->fold.at, kind->fitting.end - 1);
+    }
 }
 
 /* Only the last version is kept, because the name can be used again, and others may expect that version. An outcome
@@ -246,9 +288,7 @@ static int by_row(struct es_superseded *s, esdb *db, const struct fmt_system_str
     if (rc == 0)
         rc = by_policy(s, db, stream, end_position, before, err);
     if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
-        rc = keep_highest(db, fmt_system_stream_owner(row, stream), end_position, before, err);
-    if (rc == 0 && row->keeps == FMT_KEEPS_BY_POLICY_AND_LATEST && *before > 0)
-        rc = keep_aggregate(db, fmt_system_stream_owner(row, stream), stream, end_position, before, err);
+        rc = spare_snapshots(s, db, fmt_system_stream_owner(row, stream), end_position, before, err);
     return rc;
 }
 
@@ -277,9 +317,10 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
         return 0;
     *before = 0;
     s->empties_last = false;
+    s->emptied_before = s->spared.len = 0;
     int rc = find(s, db, stream, end_position, before, &why);
     if (rc == ESDB_ECORRUPT) { /* remove nothing in case of doubt */
-        *before = 0;
+        *before = s->emptied_before = 0;
         rc = 0;
     }
     es_pass_on(err, rc, &why);
@@ -308,6 +349,17 @@ int es_view_count_before(struct es_view *v, struct esdb_text stream, uint64_t be
     return rc == ESDB_ENOTFOUND ? 0 : rc;
 }
 
+static int count_obsolete(const struct es_superseded *s, struct es_view *v, struct esdb_text stream, uint64_t before,
+                          uint64_t *count, struct esdb_error *err) {
+    const uint64_t end = MAX(before, s->emptied_before);
+    uint64_t obsolete = 0, first = UINT64_MAX;
+    const int rc = end > 0 ? es_view_count_before(v, stream, end, &obsolete, &first, err) : 0;
+    for (uint64_t version = MAX(before, first), last = first + obsolete; version < last; version++)
+        obsolete -= is_spared(s, version);
+    *count += obsolete;
+    return rc;
+}
+
 int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end_position, uint64_t *count,
                         struct esdb_error *err) {
     struct esdb_text prefix;
@@ -317,10 +369,10 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
         rc = es_view_names(v, prefix, &names, err);
         for (size_t at = 0; rc == 0 && at < names.len; at += 1u + names.at[at]) {
             struct esdb_text name = {(const char *)names.at + at + 1, names.at[at]};
-            uint64_t before, first;
+            uint64_t before;
             rc = es_superseded_before(s, v->db, name, end_position, &before, err);
-            if (rc == 0 && before > 0)
-                rc = es_view_count_before(v, name, before, count, &first, err);
+            if (rc == 0)
+                rc = count_obsolete(s, v, name, before, count, err);
         }
         es_buffer_release(&names);
     }
@@ -330,6 +382,8 @@ int es_superseded_count(struct es_superseded *s, struct es_view *v, uint64_t end
 void es_superseded_release(struct es_superseded *s) {
     es_policies_release(&s->policies);
     es_time_cache_release(&s->times);
+    es_buffer_release(&s->spared);
+    es_snapshot_kinds_release(&s->kinds);
     *s = (struct es_superseded){0};
 }
 

@@ -9,6 +9,7 @@
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/retention/policy.h"
+#include "libcore/snapshot/kinds.h"
 
 /* Zero-initialized. Caches the result for the last stream. */
 struct es_superseded {
@@ -21,12 +22,23 @@ struct es_superseded {
     size_t len; /* 0: nothing is cached */
     uint64_t before;
     bool empties_last; /* version `before` is a copy whose owner is gone: only its place is needed */
+
+    /* Of a stream of snapshots. Its versions have no gaps, so those that follow a spared one are emptied instead of removed. */
+    uint64_t emptied_before;
+    struct es_buffer spared;        /* struct es_snapshot_place */
+    struct es_snapshot_kinds kinds; /* what that was derived from */
 };
 
 /* Versions of a stream below *before are obsolete, considering events before end_position. 0: none are, or the newest
  * event is invalid or damaged. Other errors are returned. */
 int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                          uint64_t *before, struct esdb_error *err);
+
+/* Returns whether an event of the last stream, from version *before on, is to be emptied. */
+bool es_superseded_empties(const struct es_superseded *s, const struct fmt_event *e);
+
+/* Warns if an obsolete event of the last stream is the only snapshot from which a fold can continue. */
+void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e);
 
 /* Returns the nth name prefix of such streams; false: there is none. */
 bool es_superseded_prefix(size_t nth, struct esdb_text *out);
