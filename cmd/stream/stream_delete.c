@@ -4,7 +4,6 @@
 #include "cmd/process/served.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/archive/archive_audit.h"
-#include "libcore/link/undelete.h"
 #include "libcore/retention/remove_by_hand.h"
 
 /* From the preconditions of a route. */
@@ -29,7 +28,7 @@ int cmd_stream_change(esdb *db, const struct cmd_stream_request *r, const char *
     if (r->action == DELETE)
         rc = delete_stream(db, r, name, &err);
     else if (r->action == UNDELETE)
-        rc = es_stream_undelete_if(db, name, expected_by_route(), NULL, &err);
+        rc = es_stream_undelete_and_warn(db, name, expected_by_route(), NULL, &err);
     else
         rc = esdb_stream_truncate(db, name, r->before, NULL, &err);
     return rc != 0 ? cmd_report(rc, &err) : 0;

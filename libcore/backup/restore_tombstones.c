@@ -5,7 +5,9 @@
 #include "libcore/backup/restore_archives.h"
 #include "libcore/backup/restore_report.h"
 #include "libcore/retention/erase_inherited.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/replay_erasures.h"
+#include "libcore/retention/stranded.h"
 #include "libcore/token/access.h"
 
 struct replay {
@@ -34,6 +36,8 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     t->context = NULL;
     if (rc == 0)
         rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
+    if (rc == 0)
+        es_warn_of_stranded_by_restore(t->from, t->to);
     if (rc == 0 && t->has_archived)
         es_notice("some events of that time were archived later; read them with --with-archive");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&
@@ -67,7 +71,10 @@ static int take_erasures(struct replay *r) {
     const struct es_restored_tombstones *x = r->x;
     const struct es_restoring *how = x->how;
     struct es_tombstones *earlier = NULL;
-    int rc = how->names_erased ? es_tombstones_open(x->to, UINT64_MAX, &earlier, r->err) : 0;
+    uint64_t end = 0;
+    int rc = esdb_end_position(x->to, &end, r->err);
+    if (rc == 0 && how->names_erased)
+        rc = es_tombstones_open(x->to, UINT64_MAX, &earlier, r->err);
     if (rc == 0 && x->cuts && !how->skips_erasures)
         rc = take_erasures_of(r, x->from, !how->newer && !x->erasures);
     if (rc == 0 && how->newer && !how->skips_erasures)
@@ -76,6 +83,8 @@ static int take_erasures(struct replay *r) {
         rc = take_erasures_at(r, x->erasures, true);
     if (rc == 0 && earlier)
         rc = es_report_erased(&r->truncations, earlier, r->err);
+    if (rc == 0 && x->erased > 0)
+        es_needs_warn_of_erasures(x->to, end);
     es_tombstones_close(earlier);
     return rc;
 }

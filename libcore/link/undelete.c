@@ -1,4 +1,4 @@
-/* undelete.c: esdb_stream_undelete(), which names the subscriptions and links that are past the events that come back.
+/* undelete.c: undeletes a stream, and names the subscriptions and links that are past the events that come back.
  * A checkpoint does not say whether they were passed before the deletion or while they were hidden, so nothing is
  * delivered again. A reader that is running may be anywhere after its checkpoint. */
 #include "libcore/link/undelete.h"
@@ -39,10 +39,8 @@ static int warn_if_past(const void *context, const struct es_named_reader *reade
     return rc;
 }
 
-/* Returns the version below which the stream was deleted already when it was last deleted; 0 also if that is unknown. */
-static uint64_t end_of_earlier_deletion(esdb *db, struct esdb_text stream) {
+uint64_t es_last_deletion(esdb *db, struct esdb_text stream) {
     const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_DELETED));
-    struct es_stream_tombstones then;
     char room[FMT_NAME_ROOM];
     struct esdb_event deletion;
     struct esdb_query q;
@@ -53,7 +51,14 @@ static uint64_t end_of_earlier_deletion(esdb *db, struct esdb_text stream) {
     if (es_newest_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), &q, &cursor, &deletion, NULL) != 0)
         return 0;
     esdb_cursor_close(cursor);
-    return es_tombstones_of(db, stream, deletion.position, &then, NULL) == 0 ? then.deleted_before : 0;
+    return deletion.position;
+}
+
+/* Returns the version below which the stream was deleted already when it was last deleted; 0 also if that is unknown. */
+static uint64_t end_of_earlier_deletion(esdb *db, struct esdb_text stream) {
+    struct es_stream_tombstones then;
+    const uint64_t position = es_last_deletion(db, stream);
+    return position > 0 && es_tombstones_of(db, stream, position, &then, NULL) == 0 ? then.deleted_before : 0;
 }
 
 static void hint_at_earlier_deletion(esdb *db, struct esdb_text stream) {
@@ -80,8 +85,4 @@ int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected
         hint_at_earlier_deletion(db, stream_id);
     es_visit_readers(&(struct es_reader_visit){db, stream_id, warn_if_past, &r}, stream_id);
     return 0;
-}
-
-int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct esdb_receipt *out, struct esdb_error *err) {
-    return es_stream_undelete_if(db, stream_id, ESDB_ANY, out, err);
 }

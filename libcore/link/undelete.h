@@ -4,7 +4,10 @@
 
 #include "libcore/esdb.h"
 
-/* esdb_stream_undelete(), if the stream is as expected: see esdb_batch_expect(). */
+/* Returns the position at which the stream was last deleted; 0: never, or that is unknown. */
+uint64_t es_last_deletion(esdb *db, struct esdb_text stream);
+
+/* Undeletes the stream if it is as expected: see esdb_batch_expect(). */
 int es_stream_undelete_if(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,
                           struct esdb_error *err);
 

@@ -1,5 +1,5 @@
 /* schema_register.c: esdb_schema_register() and esdb_schema_unregister(), which say after a change whether an enforced type has
- * lost its check, which readers know only a former name, and which projections can no longer be rebuilt. */
+ * lost its check, which readers know only a former name, and which projections and snapshots are stranded. */
 #include <stdio.h>
 
 #include "libcore/base/each.h"
@@ -8,6 +8,7 @@
 #include "libcore/ops/renamed_types.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/saved_projections.h"
+#include "libcore/retention/stranded.h"
 #include "libcore/schema/schema.h"
 #include "libcore/schema/schema_compare.h"
 
@@ -97,6 +98,7 @@ int esdb_schema_register_described(esdb *db, const struct esdb_schema *schema, s
         es_warn_of_renaming(db, schema, before);
         advise_going_back(db, schema, before, way_back);
         warn_of_stopped_projections(db, schema->event_type, end, way_back);
+        es_warn_of_stranded_by_schemas(db, end, way_back);
     }
     esdb_schemas_close(before);
     return 0;
@@ -112,7 +114,10 @@ int esdb_schema_unregister(esdb *db, struct esdb_text event_type, struct esdb_er
     int rc = esdb_end_position(db, &end, err);
     if (rc == 0)
         rc = es_schema_unregister(db, event_type, err);
-    if (rc == 0)
-        warn_of_stopped_projections(db, event_type, end, "register the definition that it was computed with");
-    return rc;
+    if (rc != 0)
+        return rc;
+    const char *way_back = "register the definition that it was computed with";
+    warn_of_stopped_projections(db, event_type, end, way_back);
+    es_warn_of_stranded_by_schemas(db, end, way_back);
+    return 0;
 }

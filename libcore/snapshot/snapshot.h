@@ -61,6 +61,10 @@ int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_v
 int es_snapshot_save(esdb *db, struct esdb_text stream, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err);
 
+/* esdb_snapshot_delete() without its warnings. */
+int es_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
+                       struct esdb_error *err);
+
 /* Fills `out`, which has room for size bytes. 0, -ENOMEM, ESDB_ECORRUPT: that is not what the bytes hold. */
 int es_snapshot_decompress(struct esdb_text bytes, char *out, size_t size);
 

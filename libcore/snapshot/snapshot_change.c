@@ -336,8 +336,8 @@ static int no_snapshot(esdb *db, struct esdb_text stream, struct esdb_error *err
     return fail(stream, ESDB_ENOTFOUND, missing ? "no such stream" : "no snapshot", err);
 }
 
-int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
-                         struct esdb_error *err) {
+int es_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
+                       struct esdb_error *err) {
     int rc = delete_all(db, stream_id, &(struct es_snapshot_range){first, last}, 0, count, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
