@@ -77,7 +77,7 @@ int cmd_show_size_obstacles(esdb *db, const struct es_size_outcome *outcome);
 /* ---- scavenge_output.c ---- */
 
 /* Prints the cuts. Returns 9 if some of the events that should be removed remain. */
-int cmd_show_cuts(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
+int cmd_show_cuts(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
                   const struct cmd_written *written);
 
 /* Prints what each codec would save. Returns 0, or an exit status after a message. */
@@ -85,6 +85,11 @@ int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);
 
 void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count);
 void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_event *e);
-void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c);
+
+/* At a terminal, says how many events of an applied plan still take space, and until when. Returns whether there are any. */
+bool cmd_show_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p);
+
+/* has_hidden: as cmd_show_hidden() has returned. */
+void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c, bool has_hidden);
 
 #endif

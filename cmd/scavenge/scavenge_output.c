@@ -4,8 +4,13 @@
 #include <stdlib.h>
 
 #include "cmd/scavenge/scavenge.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/plan_archives.h"
 #include "serve/wire/run_protocol.h"
+
+static const char *plural(uint64_t count) {
+    return count == 1 ? "" : "s";
+}
 
 /* Archives of one stream: the keys first .. end - 1 of those that were written. */
 struct keys {
@@ -69,15 +74,20 @@ static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
     cmd_print_record(b);
 }
 
-static void print_cut_row(const struct esdb_cut *c, const struct keys *k) {
+static const char *reason_for_keeping(esdb *db, const struct esdb_cut *c) {
+    if (c->held == ESDB_HELD_BY_SUBSCRIPTION)
+        return "a subscription needs them";
+    return es_is_held_for_aggregate(db, c) ? "a program's aggregate needs them" : "no snapshot covers them";
+}
+
+static void print_cut_row(esdb *db, const struct esdb_cut *c, const struct keys *k) {
     struct cmd_out *out = cmd_stdout();
     cmd_out_printf(out, "%10" PRIu64 "  %12" PRIu64 "  ", c->before - c->from, c->bytes);
     cmd_out_plain(out, c->stream_id);
     if (c->before > c->from)
         cmd_out_printf(out, "  versions %" PRIu64 " to %" PRIu64, c->from, c->before - 1);
     if (c->held != ESDB_HELD_NOT)
-        cmd_out_printf(out, "  (%" PRIu64 " kept: %s)", c->wanted - c->before,
-                       c->held == ESDB_HELD_BY_SNAPSHOT ? "no snapshot covers them" : "a subscription needs them");
+        cmd_out_printf(out, "  (%" PRIu64 " kept: %s)", c->wanted - c->before, reason_for_keeping(db, c));
     if (k->where) {
         cmd_out_text(out, k->end > k->first ? "  archived in " : "  to be archived in ");
         cmd_out_plain(out, fmt_text(k->where));
@@ -89,18 +99,40 @@ static void print_cut_row(const struct esdb_cut *c, const struct keys *k) {
     cmd_out_text(out, "\n");
 }
 
-static void print_cut(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
-                      const struct esdb_cut *c, struct keys *k) {
+static void print_cut(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p, const struct esdb_cut *c,
+                      struct keys *k) {
     const char *where = c->before > c->from ? es_plan_location_of(p, c->stream_id) : NULL;
     k->first = k->end;
     if (where)
         find_keys(k, c->stream_id);
     k->where = where && (q->dry_run || k->end > k->first) ? name_of_location(db, where) : NULL;
-    (q->json ? print_cut_record : print_cut_row)(c, k);
+    if (q->json)
+        print_cut_record(c, k);
+    else
+        print_cut_row(db, c, k);
     free(k->where);
 }
 
-int cmd_show_cuts(const esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
+static void tell_of_snapshots(esdb *db, const struct esdb_cut *cuts, size_t count) {
+    struct es_few_streams aggregates = {0};
+    char names[ES_WARNING_ROOM];
+    uint64_t uncovered = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (es_is_held_for_aggregate(db, &cuts[i]))
+            es_few_streams_add(&aggregates, cuts[i].stream_id);
+        else
+            uncovered += cuts[i].held == ESDB_HELD_BY_SNAPSHOT;
+    }
+    if (uncovered > 0)
+        cmd_message("%" PRIu64 " stream%s keep%s events that no snapshot covers (--no-require-snapshot)", uncovered,
+                    plural(uncovered), uncovered == 1 ? "s" : "");
+    if (aggregates.count > 0)
+        cmd_message("%s: events are kept for the older snapshot of a program that loads the stream as an aggregate; "
+                    "let that program save a newer one, because it cannot continue from a fold's",
+                    es_few_streams_print(&aggregates, names));
+}
+
+int cmd_show_cuts(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
                   const struct cmd_written *written) {
     size_t count, held = 0, first = 0;
     struct keys keys = {.written = written};
@@ -120,9 +152,7 @@ int cmd_show_cuts(const esdb *db, const struct cmd_scavenge_request *q, const es
     }
     if (q->dry_run && !q->quiet && !q->json)
         cmd_out_printf(cmd_stdout(), "%10" PRIu64 "  %12" PRIu64 "  in total\n", events, bytes);
-    if (snapshot > 0)
-        cmd_message("%llu stream%s keep%s events that no snapshot covers (--no-require-snapshot)",
-                    (unsigned long long)snapshot, snapshot == 1 ? "" : "s", snapshot == 1 ? "s" : "");
+    tell_of_snapshots(db, c, count);
     if (held > 0)
         cmd_message("%.*s: keeps events that the subscription %.*s has not processed yet%s (--ignore-subscriptions)",
                     (int)c[first].stream_id.len, c[first].stream_id.at, (int)c[first].holder.len, c[first].holder.at,
@@ -134,7 +164,7 @@ void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, 
     if (q->quiet || q->json)
         return;
     cmd_out_plain(cmd_stdout(), id);
-    cmd_out_printf(cmd_stdout(), ": %" PRIu64 " event%s erased\n", count, count == 1 ? "" : "s");
+    cmd_out_printf(cmd_stdout(), ": %" PRIu64 " event%s erased\n", count, plural(count));
 }
 
 void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_event *e) {
@@ -156,7 +186,18 @@ void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_e
     cmd_out_text(cmd_stdout(), q->dry_run ? ") would be erased\n" : ") erased\n");
 }
 
-void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c) {
+bool cmd_show_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p) {
+    if (q->quiet || q->json || q->plan || q->dry_run)
+        return false;
+    const uint64_t hidden = es_plan_count_hidden(db, p, !q->no_compact);
+    const char *when = q->no_compact ? "a later scavenge reclaims the space"
+                                     : "a scavenge reclaims the space once the active segment is full, at the latest";
+    if (hidden > 0)
+        cmd_out_printf(cmd_stdout(), "%" PRIu64 " event%s hidden; %s\n", hidden, plural(hidden), when);
+    return hidden > 0;
+}
+
+void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c, bool has_hidden) {
     struct cmd_out *out = cmd_stdout();
     uint64_t freed = c->bytes_before > c->bytes ? c->bytes_before - c->bytes : 0;
     if (q->quiet)
@@ -174,16 +215,16 @@ void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb
     }
     if (q->erases) /* c->events includes those hidden earlier, and would be taken for the number erased */
         cmd_out_printf(out, "%" PRIu64 " segment%s rewritten, %" PRIu64 " bytes reclaimed\n", c->segments,
-                       c->segments == 1 ? "" : "s", freed);
-    else
-        cmd_out_printf(out, "%" PRIu64 " events removed from %" PRIu64 " segments, %" PRIu64 " bytes reclaimed\n",
-                       c->events, c->segments, freed);
+                       plural(c->segments), freed);
+    else if (c->segments > 0 || !has_hidden)
+        cmd_out_printf(out, "%" PRIu64 " event%s removed from %" PRIu64 " segment%s, %" PRIu64 " bytes reclaimed\n",
+                       c->events, plural(c->events), c->segments, plural(c->segments), freed);
     if (q->compress)
-        cmd_out_printf(out, "%" PRIu64 " segments compressed\n", c->compressed);
+        cmd_out_printf(out, "%" PRIu64 " segment%s compressed\n", c->compressed, plural(c->compressed));
     if (q->compress && c->compressed == 0)
         cmd_out_text(out, "The active segment can only be compressed once it is full and sealed.\n");
     if (q->decompress)
-        cmd_out_printf(out, "%" PRIu64 " segments decompressed\n", c->decompressed);
+        cmd_out_printf(out, "%" PRIu64 " segment%s decompressed\n", c->decompressed, plural(c->decompressed));
 }
 
 static void put_estimate(struct cmd_out *out, const struct esdb_codec *codec, const struct esdb_compression *c,
@@ -205,7 +246,7 @@ static void put_estimate(struct cmd_out *out, const struct esdb_codec *codec, co
     } else {
         cmd_out_printf(out, "%s: would %s about %lld of %llu bytes (%.0f %%) in %llu segment%s\n", name,
                        saved < 0 ? "add" : "save", llabs(saved), before, 100.0 * (double)llabs(saved) / (double)before,
-                       segments, segments == 1 ? "" : "s");
+                       segments, plural(segments));
     }
 }
 

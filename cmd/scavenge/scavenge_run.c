@@ -162,9 +162,10 @@ static void await_space(esdb *db, const struct cmd_compactions *c) {
             "has them open (lsof +L1 lists such files), and frees the space when it continues or ends");
 }
 
-static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c) {
+static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, const struct cmd_compactions *c,
+                               bool has_hidden) {
     if (c->rc == 0 || esdb_exit_status(c->rc) == ES_EXIT_INCOMPLETE || c->sum.segments > 0)
-        cmd_show_compaction(q, &c->sum);
+        cmd_show_compaction(q, &c->sum, has_hidden);
     if (c->sum.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c->sum.left);
     if (c->rc == 0 && !q->quiet)
@@ -177,7 +178,7 @@ int cmd_compact_and_show(esdb *db, const struct cmd_scavenge_request *q, bool ar
                          struct esdb_error *err) {
     struct cmd_compactions c = {.usable_before = es_usable_space(db)};
     cmd_compact(db, q, are_archives_current, &c);
-    finish_compactions(db, q, &c);
+    finish_compactions(db, q, &c, false);
     *err = c.err;
     return c.rc;
 }
@@ -336,6 +337,9 @@ int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, 
     else
         rc = apply(db, q, p, &written, &err);
     const int status = rc == 0 ? cmd_show_cuts(db, q, p, &written) : cmd_report(rc, &err);
+    cmd_out_flush(cmd_stdout());
+    if (rc == 0)
+        es_hint_at_unsaved_streams(db, p, q->plan || q->dry_run);
     if (rc == 0 && !q->dry_run)
         hint_at_tiny_archives(q, p, written.count);
     for (size_t i = 0; i < written.count; i++)
@@ -371,8 +375,9 @@ static int carry_out_with_estimate(esdb *db, const struct cmd_scavenge_request *
     return status;
 }
 
-/* Compacts, and then takes the step for size limits, if there is one. `status` is that of the run so far. */
-static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
+/* Compacts, and then takes the step for size limits, if there is one. `status` is that of the run so far, and p the plan
+ * that it has applied, or NULL. */
+static int reclaim(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p, int status,
                    int (*size_step)(esdb *, const struct cmd_scavenge_request *, struct cmd_compactions *)) {
     struct cmd_compactions c = {.usable_before = es_usable_space(db)};
     struct esdb_error reported = {0};
@@ -380,7 +385,7 @@ static int reclaim(esdb *db, const struct cmd_scavenge_request *q, int status,
     cmd_compact(db, q, false, &c);
     if (size_step)
         status = graver(status, size_step(db, q, &c));
-    finish_compactions(db, q, &c);
+    finish_compactions(db, q, &c, p && cmd_show_hidden(db, q, p));
     /* Compaction examines the directory of a policy too, and then meets the same failure outside the store's files. */
     const bool is_repeated = c.rc == reported.code && !c.err.file[0];
     if (c.rc < 0 && !(archived != 0 && (c.rc == ESDB_EINCOMPLETE || is_repeated)))
@@ -405,15 +410,17 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
         status = carry_out_with_estimate(db, q, p, &has_failed);
     else
         status = cmd_carry_out(db, q, p, &has_failed);
-    esdb_plan_close(p);
     status = graver(status, missing);
     const int failed = !has_failed && q->dry_run && q->compress ? cmd_show_estimates(db, q) : 0;
     status = failed ? failed : status;
     if (has_failed && is_cut_off)
-        return reclaim(db, q, status, NULL);
-    if (has_failed || !will_compact(q))
-        return status;
-    if (applies_limits)
-        return reclaim(db, q, status, cmd_shrink_to_size);
-    return reclaim(db, q, status, was_sized ? cmd_check_applied_size : NULL);
+        status = reclaim(db, q, NULL, status, NULL);
+    else if (!has_failed && !will_compact(q))
+        cmd_show_hidden(db, q, p);
+    else if (!has_failed && applies_limits)
+        status = reclaim(db, q, p, status, cmd_shrink_to_size);
+    else if (!has_failed)
+        status = reclaim(db, q, p, status, was_sized ? cmd_check_applied_size : NULL);
+    esdb_plan_close(p);
+    return status;
 }
