@@ -137,6 +137,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     if ((rc = esdb_cursor_resume(c->db, &q, &from, 0, &cursor, &c->err)) == 0) {
         c->may_be_overtaken = true;
         c->stuck.code = 0;
+        c->put_back.position = 0;
         c->examined = from_position;
         if (c->written > from_position)
             c->written = from_position;
@@ -173,14 +174,21 @@ int es_consumer_fetch(struct es_consumer *c, struct esdb_event *e) {
     if (rc != 0)
         return rc;
     rc = c->group ? es_group_next(c, e) : es_queue_next(c, e);
-    if (rc == 0)
-        es_replay_begin(&c->replay, e->position);
-    if (rc == 0 && c->failed_select.code != 0 &&
-        (es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED || es_replay_is_retry(&c->replay, e->position))) {
+    if (rc != 0)
+        return rc;
+
+    const bool awaits_retry = es_consumer_awaits_retry(c, e->position);
+
+    if (c->failed_select.code != 0 && (awaits_retry || es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED)) {
         c->failed_select.code = 0;
         c->unselected_earlier++;
     }
-    return rc;
+    if (awaits_retry) {
+        es_consumer_settle(c, e->stream_id, e->position);
+        return ESDB_PAUSED;
+    }
+    es_replay_begin(&c->replay, e->position);
+    return 0;
 }
 
 int es_consumer_next(struct es_consumer *c, struct esdb_event *e) {

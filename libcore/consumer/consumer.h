@@ -26,13 +26,16 @@
 
 #define ES_UNSELECTED 3 /* a result of es_consumer_next() */
 
-/* How far the parked events that are marked for a retry have been delivered. All zero: nothing is known. */
+/* How far the parked events that are marked for a retry have been delivered. All zero: nothing is known.
+ *
+ * An event is retried once the cursor has passed its position. Where order matters, the caller looks for retries before it reads
+ * on, and the cursor pauses at the first one that lies ahead, whether it selects that event or not. So a retry keeps its place. */
 struct es_retries {
     uint64_t *open; /* positions of those that are being delivered, ascending; owned */
     size_t count, room;
     uint64_t next;       /* those before this position were given out, or are left to a replay or another process */
     uint64_t checked;    /* the end of the log when `next` was last lowered for new marks; 0: never */
-    bool awaits_replay;  /* some were left to a replay, which may yet miss them */
+    bool is_ahead;       /* the event at `next` is marked, and the cursor has yet to pause there */
     esdb_cursor *filter; /* for es_cursor_test(); owned; NULL: not needed now */
 };
 
@@ -73,6 +76,11 @@ struct es_consumer {
     uint64_t attended_ms;                 /* when es_consumer_attend() last ran */
     struct es_retries retries;
     struct es_replay replay;
+    /* An event that the cursor has returned, and that counts as unread because a retry comes before it. */
+    struct es_put_back {
+        uint64_t position;   /* 0: none */
+        esdb_cursor *cursor; /* that has read it again; owned; may be NULL */
+    } put_back;
     bool has_failed_to_save; /* at its last attempt */
     bool has_warned_of_overtaking;
     bool is_standby;       /* it may have waited for another holder, and has delivered nothing yet */
@@ -286,8 +294,10 @@ int es_consumer_check_overtaking(struct es_consumer *c, bool *must_stop);
 int es_consumer_retried(struct es_consumer *c, uint64_t position);
 /* Returns whether this process delivers the events of a stream. */
 bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id);
-/* Returns 1 if a cursor that has come to `position` delivers a parked event by itself, 0 if that needs a retry, or a code. */
-int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p, uint64_t position);
+/* Returns whether the cursor has passed events that may have to be retried. */
+bool es_consumer_has_passed_retry(const struct es_consumer *c);
+/* Returns whether the event that the cursor has just returned is left to its retry. */
+bool es_consumer_awaits_retry(struct es_consumer *c, uint64_t position);
 /* Reads a parked event for a retry. ESDB_END: it no longer exists. ES_UNSELECTED: it was parked because --select failed on it, and
  * the selector now rejects it. */
 struct es_rereader;
@@ -303,7 +313,7 @@ struct es_retry_taker {
     int (*take)(void *context, const struct esdb_event *e);
 };
 
-/* Gives out, by position, the parked events that must be delivered again, unless they are in flight or left to a replay. An event that
+/* Gives out, by position, the parked events before the cursor that must be delivered again, unless they are in flight. An event that
  * no longer exists stays parked. ESDB_PAUSED: there is no room, or es_consumer_must_pause(); the next call continues. */
 int es_consumer_give_retries(struct es_consumer *c, const struct es_retry_taker *taker);
 /* Like es_consumer_retried(), for all that were given out, which must be at most ES_MARKS_MAX. */

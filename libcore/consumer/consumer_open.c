@@ -237,7 +237,7 @@ static int open_subscription(struct es_consumer *c) {
     if ((rc = esdb_subscription_info(c->sub, &info, &c->err)) != 0 || (rc = es_consumer_take_selector(c, &info)) != 0)
         return rc;
     c->saved = info.position;
-    if ((rc = es_replay_load_answers(c)) != 0)
+    if ((rc = es_recorded_load(&c->recorded, c->sub, &c->err)) != 0)
         return rc;
     rc = es_replay_load(c);
     return rc != 0 ? rc : es_consumer_open_cursor(c, info.position);
@@ -256,6 +256,7 @@ int es_consumer_open(struct es_consumer *c) {
 void es_consumer_close(struct es_consumer *c) {
     es_group_close(c);
     es_queue_close(c);
+    esdb_cursor_close(c->put_back.cursor);
     esdb_cursor_close(c->cursor);
     esdb_subscription_close(c->sub);
     esdb_span_end(&c->span, c->failure, ESDB_FIELDS(ES_COUNT("events", c->settled), ES_COUNT("parked", c->parked)));

@@ -65,7 +65,7 @@ static void close_filter(struct es_retries *r) {
 void es_retries_rewind(struct es_retries *r) {
     close_filter(r);
     r->next = 0;
-    r->awaits_replay = false;
+    r->is_ahead = false;
 }
 
 void es_retries_release(struct es_retries *r) {
@@ -292,17 +292,18 @@ int es_consumer_read_retry(struct es_consumer *c, struct es_rereader *reader, co
     return rc != 0 ? rc : verdict;
 }
 
-int es_consumer_replay_covers(struct es_consumer *c, const struct esdb_parked *p, uint64_t position) {
-    const struct esdb_event e = {.position = p->position, .stream_id = p->stream_id};
+bool es_consumer_has_passed_retry(const struct es_consumer *c) {
+    return c->sub && c->retries.next < es_consumer_position(c);
+}
 
-    if (es_replay_is_delivering(&c->replay, p->position))
-        return 1;
-    if (p->position < position || es_recorded_of(&c->recorded, &e) == ES_RECORDED_SETTLED)
-        return 0;
+/* Somebody may have dropped it since the search. It is then an event like any other. */
+bool es_consumer_awaits_retry(struct es_consumer *c, uint64_t position) {
+    struct esdb_parked_entry entry;
 
-    int verdict = select_again(c, p->position);
-
-    return verdict < 0 ? verdict : verdict != ES_UNSELECTED;
+    if (!c->retries.is_ahead || position != c->retries.next)
+        return false;
+    c->retries.is_ahead = false;
+    return es_parked_find(c->db, es_consumer_name(c), position, &entry, NULL) == 0 && entry.retry;
 }
 
 /* Delivers a parked event again; `p` is its record. */
@@ -310,12 +311,8 @@ static int give_one(struct es_consumer *c, struct esdb_parked *p, const struct e
     struct esdb_event e;
     int rc;
 
-    if (!es_consumer_serves(c, p->stream_id))
+    if (!es_consumer_serves(c, p->stream_id) || es_replay_is_delivering(&c->replay, p->position))
         return 0;
-    rc = es_consumer_replay_covers(c, p, c->group ? es_group_position(c, p->stream_id) : es_consumer_position(c));
-    c->retries.awaits_replay |= rc > 0;
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
     if (taker->prepare && (rc = taker->prepare(taker->context, p)) != 0)
         return rc;
     rc = es_consumer_read_retry(c, taker->reader, p, &e);
@@ -363,7 +360,7 @@ static int note_new_marks(struct es_consumer *c) {
     return rc;
 }
 
-/* ESDB_END: there is none left. */
+/* ESDB_END: there is none left before the cursor. */
 static int give_next(struct es_consumer *c, const struct es_retry_taker *taker) {
     struct es_retries *r = &c->retries;
     struct esdb_parked_entry entry;
@@ -375,6 +372,11 @@ static int give_next(struct es_consumer *c, const struct es_retry_taker *taker) 
         return ESDB_END;
     if ((rc = es_parked_next_marked(c->db, es_consumer_name(c), r->next, &entry, &c->err)) != 0)
         return rc;
+    if (entry.position >= es_consumer_position(c)) {
+        r->next = entry.position;
+        r->is_ahead = true;
+        return ESDB_END;
+    }
     if (!taker->has_room(taker->context))
         return ESDB_PAUSED;
     if ((rc = give_entry(c, &entry, taker)) != 0)
@@ -387,12 +389,14 @@ int es_consumer_give_retries(struct es_consumer *c, const struct es_retry_taker 
     struct es_retries *r = &c->retries;
     int rc = 0;
 
+    r->is_ahead = false;
     while (rc == 0 && !es_consumer_is_at_limit(c))
         rc = give_next(c, taker);
     if (rc != ESDB_END)
         return rc;
-    close_filter(r);
-    r->next = r->awaits_replay ? 0 : UINT64_MAX;
-    r->awaits_replay = false;
+    if (!r->is_ahead) {
+        close_filter(r);
+        r->next = UINT64_MAX;
+    }
     return 0;
 }

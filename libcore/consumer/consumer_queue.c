@@ -199,7 +199,7 @@ static uint64_t read_position(const struct es_consumer *c) {
     const struct es_consumer_queue *k = c->queue;
 
     if (!k || (k->count == 0 && k->failed))
-        return esdb_cursor_position(c->cursor);
+        return c->put_back.position > 0 ? c->put_back.position : esdb_cursor_position(c->cursor);
     return k->count > 0 ? k->ring[k->first] : esdb_cursor_position(k->scout);
 }
 

@@ -146,7 +146,7 @@ static void stay_before(struct es_consumer *c, const struct esdb_event *e, int r
     c->stuck.offset = e->position;
 }
 
-int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
+static int read_next(struct es_consumer *c, struct esdb_event *e) {
     const bool is_strict = es_consumer_is_strict(c);
     const uint64_t before = is_strict ? es_consumer_position(c) : 0;
     int rc = esdb_cursor_next(c->cursor, e, &c->err);
@@ -161,6 +161,31 @@ int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
     if (rc == 0 && (rc = es_consumer_check_link(c, e->position)) != 0)
         stay_before(c, e, rc);
     return rc;
+}
+
+static int read_put_back(struct es_consumer *c, struct esdb_event *e) {
+    int rc = es_consumer_read_again(c, c->put_back.position, &c->put_back.cursor, e);
+
+    if (rc < 0)
+        return rc;
+    c->put_back.position = 0;
+    c->may_be_overtaken |= rc == ESDB_END;
+    return rc == ESDB_END ? ESDB_PAUSED : rc;
+}
+
+int es_consumer_read(struct es_consumer *c, struct esdb_event *e) {
+    if (c->put_back.cursor) {
+        esdb_cursor_close(c->put_back.cursor);
+        c->put_back.cursor = NULL;
+    }
+
+    int rc = c->put_back.position > 0 ? read_put_back(c, e) : read_next(c, e);
+
+    if (rc != 0 || !c->retries.is_ahead || e->position <= c->retries.next)
+        return rc;
+    c->retries.is_ahead = false;
+    c->put_back.position = e->position;
+    return ESDB_PAUSED;
 }
 
 int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *e) {

@@ -119,20 +119,20 @@ static void move_behind(struct es_in_flight *f, struct es_delivery *d, struct es
     *(d->newer ? &d->newer->older : &f->newest) = d;
 }
 
-void es_in_flight_put_parked_first(struct es_in_flight *f) {
-    struct es_delivery *last = NULL; /* of those that were moved */
+void es_in_flight_sort(struct es_in_flight *f) {
+    struct es_delivery *moved = NULL; /* last. The next one usually belongs right behind it */
 
     for (struct es_delivery *d = f->oldest, *newer; d; d = newer) {
-        struct es_delivery *older = last;
-
         newer = d->newer;
-        if (!d->parked)
+        if (!d->older || d->older->position <= d->position)
             continue;
-        while (older && older->position > d->position)
-            older = older->older;
-        move_behind(f, d, older);
-        if (older == last)
-            last = d;
+
+        struct es_delivery *later = moved && moved->position < d->position ? moved : f->oldest;
+
+        while (later->position <= d->position)
+            later = later->newer;
+        move_behind(f, d, later->older);
+        moved = d;
     }
     for (struct es_delivery *d = f->oldest; d; d = d->newer)
         d->sequence = f->sequences++;

@@ -27,7 +27,7 @@ struct es_delivery {
     uint32_t lane, attempts;
     uint64_t batch;    /* events with the same number failed as a batch and are retried as one; 0: none */
     bool alone;        /* its batch used up all retries: one last attempt on its own */
-    bool parked;       /* a parked event that is delivered again; the checkpoint has passed it */
+    bool parked;       /* a parked event that is delivered again; the checkpoint may pass it */
     uint32_t expiries; /* of leases */
     bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */
     bool redo;         /* an earlier event of its stream failed: ignore the answer, deliver it again */
@@ -62,8 +62,8 @@ int es_in_flight_reserve(struct es_in_flight *f);
 /* NULL: out of memory, and nothing was reserved. */
 struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_event *e, bool parked);
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d);
-/* Moves the parked events before all others, in the order of their positions. */
-void es_in_flight_put_parked_first(struct es_in_flight *f);
+/* Puts all events in the order of their positions. */
+void es_in_flight_sort(struct es_in_flight *f);
 
 /* The first event that this client can get now, or NULL. with: the first event of the batch it is for, or NULL. */
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,

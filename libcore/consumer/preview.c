@@ -57,7 +57,7 @@ int es_preview_open(struct es_consumer *c) {
     c->queueing = (struct es_queue_options){0}; /* events that already wait are never dropped */
     rc = differ ? esdb_selector_write(c->o->query, &c->selector, &c->err) : es_consumer_take_selector(c, &info);
     if (rc == 0 && !differ && !starts_anew(c))
-        rc = es_replay_load_answers(c);
+        rc = es_recorded_load(&c->recorded, c->sub, &c->err);
     if (rc == 0)
         rc = es_consumer_open_cursor(c, info.position);
     return rc == 0 && info.parts > 0 ? check_partitions_for_removals(c) : rc;
@@ -71,8 +71,9 @@ struct preview {
     struct es_sub_checkpoints checkpoints;
     struct es_held_streams held;
     struct esdb_parked_entry *parked; /* owned */
-    size_t parked_count;
-    uint64_t held_back; /* events that would be parked behind an earlier one of their stream */
+    size_t parked_count, next_parked;
+    struct es_rereader reader; /* of retries */
+    uint64_t held_back;        /* events that would be parked behind an earlier one of their stream */
     bool has_stopped;
 };
 
@@ -96,47 +97,50 @@ static int show(struct preview *v, const struct esdb_event *e) {
     return rc != 0 ? rc : es_consumer_stop_if_in_doubt(c, e->position);
 }
 
+static struct esdb_parked_entry *find_parked(const struct preview *v, uint64_t position) {
+    return v->parked_count > 0 ? bsearch(&position, v->parked, v->parked_count, sizeof *v->parked, es_by_number) : NULL;
+}
+
 /* The real run would mark it for a retry. */
 static int release_follower(struct preview *v, const struct esdb_parked *p) {
     uint64_t position;
     int rc = es_held_first_follower(&v->held, v->c, p, &position);
-    struct esdb_parked_entry *entry =
-        rc == 0 ? bsearch(&position, v->parked, v->parked_count, sizeof *entry, es_by_number) : NULL;
+    struct esdb_parked_entry *entry = rc == 0 ? find_parked(v, position) : NULL;
 
     if (entry)
         entry->retry = true;
     return rc == ESDB_END ? 0 : rc;
 }
 
-static int show_retry(struct preview *v, struct es_rereader *reader, const struct esdb_parked *p) {
+static int show_retry(struct preview *v, const struct esdb_parked *p) {
     struct esdb_event e;
-    int rc = es_consumer_replay_covers(v->c, p, es_sub_checkpoint_of(&v->checkpoints, p->stream_id));
+    int rc = release_follower(v, p);
 
-    if (rc != 0 || (rc = release_follower(v, p)) != 0)
+    if (rc != 0)
         return rc;
-    rc = es_consumer_read_retry(v->c, reader, p, &e);
+    rc = es_consumer_read_retry(v->c, &v->reader, p, &e);
     if (rc == ESDB_END)
         es_consumer_tell(v->c, "position %llu " ES_RETRY_IS_GONE, (unsigned long long)p->position);
     return rc == 0 ? show(v, &e) : rc;
 }
 
-static int show_retries(struct preview *v) {
+/* Shows those before the position that were not shown yet. */
+static int show_retries(struct preview *v, uint64_t end) {
     struct es_consumer *c = v->c;
-    struct es_rereader reader = {0};
     int rc = 0;
 
-    for (size_t i = 0; rc >= 0 && i < v->parked_count && goes_on(v); i++) {
+    while (rc >= 0 && v->next_parked < v->parked_count && v->parked[v->next_parked].position < end && goes_on(v)) {
+        const struct esdb_parked_entry *entry = &v->parked[v->next_parked++];
         struct esdb_parked p;
         char *texts = NULL;
 
-        if (!v->parked[i].retry)
+        if (!entry->retry)
             continue;
-        rc = esdb_parked_get(c->db, es_consumer_name(c), &v->parked[i], &p, &texts, &c->err);
+        rc = esdb_parked_get(c->db, es_consumer_name(c), entry, &p, &texts, &c->err);
         if (rc == 0 && es_consumer_serves(c, p.stream_id))
-            rc = show_retry(v, &reader, &p);
+            rc = show_retry(v, &p);
         free(texts);
     }
-    es_rereader_release(&reader);
     return rc < 0 ? rc : 0;
 }
 
@@ -151,18 +155,30 @@ static int pass_unselected(struct preview *v, const struct esdb_event *e) {
     return c->parking.mode == ES_PARK_STREAM ? es_held_add(&v->held, e->stream_id, e->position) : 0;
 }
 
-static int show_waiting(struct preview *v) {
+/* Where order matters, retries come in their places. Otherwise the cursor delivers what it can, and the others come last. */
+static int show_read(struct preview *v, const struct esdb_event *e) {
     struct es_consumer *c = v->c;
+    const bool keeps_order = c->parking.mode != ES_PARK_EVENT;
+    struct esdb_parked_entry *entry = find_parked(v, e->position);
+    int rc = keeps_order ? show_retries(v, e->position + 1) : 0;
+
+    if (rc != 0 || !goes_on(v) || (keeps_order && entry && entry->retry))
+        return rc;
+    if (e->position < es_sub_checkpoint_of(&v->checkpoints, e->stream_id) ||
+        es_recorded_of(&c->recorded, e) == ES_RECORDED_SETTLED)
+        return 0;
+    if (entry)
+        entry->retry = false;
+    return c->failed_select.code != 0 ? pass_unselected(v, e) : show(v, e);
+}
+
+static int show_waiting(struct preview *v) {
     struct esdb_event e;
     int rc = 0;
 
-    while (rc >= 0 && rc != ESDB_END && goes_on(v)) {
-        rc = es_consumer_fetch(c, &e);
-        if (rc != 0 || e.position < es_sub_checkpoint_of(&v->checkpoints, e.stream_id) ||
-            es_recorded_of(&c->recorded, &e) == ES_RECORDED_SETTLED)
-            continue;
-        rc = c->failed_select.code != 0 ? pass_unselected(v, &e) : show(v, &e);
-    }
+    while (rc >= 0 && rc != ESDB_END && goes_on(v))
+        if ((rc = es_consumer_fetch(v->c, &e)) == 0)
+            rc = show_read(v, &e);
     return rc < 0 ? rc : 0;
 }
 
@@ -171,11 +187,11 @@ static int show_all(struct preview *v) {
     int rc = c->parking.mode == ES_PARK_STREAM ? es_held_load(&v->held, c)
                                                : es_consumer_check_overtaking(c, &v->has_stopped);
 
-    if (rc == 0 && c->parking.mode != ES_PARK_EVENT) /* where order matters, retries go first */
-        rc = show_retries(v);
+    if (rc == 0 && c->parking.mode != ES_PARK_EVENT)
+        rc = show_retries(v, c->saved);
     if (rc == 0)
         rc = show_waiting(v);
-    return rc == 0 && c->parking.mode == ES_PARK_EVENT ? show_retries(v) : rc;
+    return rc == 0 ? show_retries(v, UINT64_MAX) : rc;
 }
 
 int es_preview_print(struct es_consumer *c, const struct es_printer *printer, bool *has_stopped) {
@@ -190,6 +206,7 @@ int es_preview_print(struct es_consumer *c, const struct es_printer *printer, bo
         es_consumer_tell(c, "would park %llu event%s behind parked ones of the same stream, because of --park stream",
                          (unsigned long long)v.held_back, v.held_back == 1 ? "" : "s");
     *has_stopped = v.has_stopped;
+    es_rereader_release(&v.reader);
     es_held_release(&v.held);
     free(v.parked);
     return rc;

@@ -51,30 +51,13 @@ static int list_lanes(const struct esdb_consumer *t, struct es_recorded_answers 
     return 0;
 }
 
-/* With --park stream, events can be parked while an earlier one of their stream is still in flight, as when the selector fails on
- * them. They count as unread, because the retry of a settled event would overtake that one. */
-static int list_parked_early(const struct esdb_consumer *t, struct es_recorded_answers *r) {
-    for (const struct es_delivery *d = t->flight.oldest; d && t->held.count > 0; d = d->newer) {
-        const uint32_t lane = esdb_partition(d->stream_id, ES_RECORDED_LANES) - 1;
-        const bool precedes_parked = es_held_blocks(&t->held, &t->c, d->stream_id, FMT_TEXT(""), r->until) &&
-                                     !es_held_blocks(&t->held, &t->c, d->stream_id, FMT_TEXT(""), d->position);
-
-        if (!d->parked && precedes_parked && d->position < es_recorded_lane_start(r, lane) &&
-            es_recorded_set_lane_start(r, lane, d->position) != 0)
-            return -ENOMEM;
-    }
-    return 0;
-}
-
 /* *out must be released after an error too. */
 static int list_answers(const struct esdb_consumer *t, struct es_recorded_answers *out) {
     *out = (struct es_recorded_answers){.until = settled_end(&t->c)};
 
     int rc = list_open(t, out);
 
-    if (rc == 0)
-        rc = list_lanes(t, out);
-    return rc != 0 ? rc : list_parked_early(t, out);
+    return rc != 0 ? rc : list_lanes(t, out);
 }
 
 /* ---- partitions and groups ---- */

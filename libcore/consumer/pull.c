@@ -20,6 +20,10 @@ static bool holds_streams(const struct esdb_consumer *t) {
     return t->c.parking.mode == ES_PARK_STREAM;
 }
 
+static bool keeps_order(const struct esdb_consumer *t) {
+    return t->c.parking.mode != ES_PARK_EVENT;
+}
+
 /* Takes note of the events that other holders have parked. */
 static int take_over_parked(struct esdb_consumer *t) {
     if (!t->c.sub)
@@ -174,7 +178,7 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         rc = park(t, d, why);
     else if (d->parked || es_replay_is_delivering(&t->c.replay, d->position))
         rc = es_consumer_retried(&t->c, d->position);
-    if (t->c.parking.mode != ES_PARK_EVENT && t->c.parked > parked) /* they must not overtake it */
+    if (keeps_order(t) && t->c.parked > parked) /* they must not overtake it */
         es_in_flight_redo_behind(&t->flight, d);
     t->has_stopped |= t->c.parking.mode == ES_PARK_STOP && t->c.parked > parked;
     if (rc == 0)
@@ -339,8 +343,8 @@ static int look_at_parked(struct esdb_consumer *t) {
         return ESDB_END;
     if ((rc = esdb_subscription_look(t->c.sub, &t->c.err)) == 0)
         rc = es_consumer_give_retries(&t->c, &taker);
-    if (t->has_late_retry && holds_streams(t)) /* it no longer holds back the later events that wait */
-        es_in_flight_put_parked_first(&t->flight);
+    if (t->has_late_retry && keeps_order(t))
+        es_in_flight_sort(&t->flight);
     t->has_late_retry = false;
     if (rc < 0)
         return rc;
@@ -364,7 +368,6 @@ int es_pull_resume(struct esdb_consumer *t) {
         if ((rc = es_pull_maintain(t, &(int){0})) != 0 || (rc = look_at_parked(t)) < 0)
             return rc;
     } while (t->has_paused && !es_consumer_stopped(c));
-    es_in_flight_put_parked_first(&t->flight);
     t->has_stopped = c->parked > parked; /* an event that is gone was parked again */
     return 0;
 }
@@ -418,7 +421,8 @@ static bool set_aside(struct esdb_consumer *t, uint64_t client, const struct esd
     return true;
 }
 
-/* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. ESDB_PAUSED: it was set aside. */
+/* Reads an event, which then waits: *fresh, *e. ESDB_END: none for now, or no room for it. ESDB_PAUSED: it was set aside,
+ * or a retry comes first. */
 static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery **fresh, struct esdb_event *e) {
     int rc;
 
@@ -428,8 +432,8 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
         (may_need_backlog(t) && (rc = es_backlog_reserve(&t->backlog)) != 0))
         return rc;
     /* Where order matters, later events must follow those that are delivered again. */
-    if ((t->at_end || (t->look && t->c.parking.mode != ES_PARK_EVENT)) &&
-        ((rc = look_at_parked(t)) != ESDB_END || t->at_end || t->look))
+    t->look |= es_consumer_has_passed_retry(&t->c);
+    if ((t->at_end || (t->look && keeps_order(t))) && ((rc = look_at_parked(t)) != ESDB_END || t->at_end || t->look))
         return rc;
     rc = es_consumer_fetch(&t->c, e);
     if (rc == 0 && t->c.failed_select.code != 0)
@@ -448,7 +452,9 @@ static int read_one(struct esdb_consumer *t, uint64_t client, struct es_delivery
         t->at_end = t->look = true;
         return look_at_parked(t);
     }
-    return rc == ESDB_PAUSED ? ESDB_END : rc;
+    if (rc == ESDB_PAUSED && !(keeps_order(t) && es_consumer_has_passed_retry(&t->c)))
+        return ESDB_END;
+    return rc;
 }
 
 /* Finds the lane with the oldest event of the backlog that this client can get. */
@@ -485,6 +491,24 @@ static int read_from_backlog(struct esdb_consumer *t, uint32_t lane, struct es_d
         return rc;
     es_backlog_remove_first(&t->backlog, lane);
     return *fresh ? 0 : go_on_briefly(t);
+}
+
+static bool would_overtake_backlog(const struct esdb_consumer *t, const struct es_delivery *d) {
+    return d->parked && keeps_order(t) && es_backlog_lane_start(&t->backlog, d->lane) < d->position;
+}
+
+/* Puts the first event in the backlog of a lane before the retries that wait in it. They may have used up the room, so it gets
+ * one more place. */
+static int bring_before_retry(struct esdb_consumer *t, uint32_t lane, struct es_delivery **fresh,
+                              struct esdb_event *e) {
+    *fresh = NULL;
+    if (t->flight.count > t->max)
+        return ESDB_END;
+
+    int rc = read_from_backlog(t, lane, fresh, e);
+
+    es_in_flight_sort(&t->flight);
+    return rc;
 }
 
 /* Brings another event into flight, when none of those that are there is for this client. Returns as read_one(). */
@@ -526,6 +550,8 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
 static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
     int rc = d->parked ? 0 : es_consumer_miss(&t->c, d->stream_id, d->version);
 
+    if (es_replay_is_delivering(&t->c.replay, d->position)) /* the search for retries may have left it to the replay */
+        es_retries_rewind(&t->c.retries);
     if (rc == 0)
         rc = pass(t, d, d->parked ? ES_RETRY_IS_GONE : NULL);
     return rc != 0 ? rc : go_on_briefly(t);
@@ -580,6 +606,10 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
         }
         if (!(d = es_in_flight_next(&t->flight, client, with, now))) {
             rc = t->has_paused ? ESDB_END : bring_one(t, client, &fresh, e);
+            continue;
+        }
+        if (would_overtake_backlog(t, d)) {
+            rc = bring_before_retry(t, d->lane, &fresh, e);
             continue;
         }
         if (es_held_blocks(&t->held, &t->c, d->stream_id, d->event_type, d->position)) {

@@ -1,11 +1,10 @@
 /* replay.h: parked events that lie after the checkpoint, because of a seek or a crash.
  *
- * The cursor delivers such an event in its place among the others, so it is not retried separately, and its record is settled once
- * it has been handled. */
+ * The cursor delivers such an event in its place among the others, and its record is settled once it has been handled. For those that
+ * are marked for a retry, see struct es_retries. */
 #ifndef ES_CONSUMER_REPLAY_H
 #define ES_CONSUMER_REPLAY_H
 
-#include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 
 struct es_consumer;
@@ -14,13 +13,7 @@ struct es_consumer;
 struct es_replay {
     struct es_replayed *list; /* by position; owned */
     size_t count;
-    struct es_buffer marked; /* uint64_t, ascending: those among the recorded answers that were marked for a retry */
 };
-
-/* Loads c->recorded. An event that is marked for a retry counts as open there, or it would overtake the open ones before it. */
-int es_replay_load_answers(struct es_consumer *c);
-/* Returns whether it is such an event. Like any retry, it is delivered even if --select still fails on it. */
-bool es_replay_is_retry(const struct es_replay *r, uint64_t position);
 
 /* Brings c->replay up to date. Returns 0, or a code with the cause in c->err. */
 int es_replay_load(struct es_consumer *c);
