@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Mixes appends, failing handlers, workers, windows, clean stops, kills, outages, seeks, changes of filters, retries and refused changes,
-for one subscription in each seed.
+"""Mixes appends, failing handlers, workers, windows, clean stops, kills, outages, seeks, changes of filters, retries, drops and refused
+changes, for one subscription in each seed.
 
 Each step is judged by the subscription's checkpoint and parked events before and after it. The rules for a run of esdb-tail are the
 methods of Run. They hold however the workers are scheduled. A failure prints its seed and its commands. The last line counts the seeds."""
 
 import argparse
-import itertools
 import json
 import os
 import random
@@ -15,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 NAME = 'mailer'
@@ -36,10 +35,12 @@ SELECTORS = {
 
 # It adds each position and its reply to the file "attempts". The variables list positions: $FAILING fail in each attempt, and $FLAKY in
 # the first. At one of $SIGNALLING, it sends $SIGNAL to esdb-tail, once in a run. All events fail while the file "down" exists.
+# The event at $SLOW creates the file "waits", and is answered only once the file "slow" is gone.
 HANDLER = '''
 is_in() { case " $1 " in *" $position "*) ;; *) false ;; esac; }
 handle() {
     reply=ok
+    while is_in "$SLOW" && [ -e slow ]; do : >waits; sleep 0.02; done
     if [ -e down ] || is_in "$FAILING" || { is_in "$FLAKY" && [ "$1" = 1 ]; }; then reply=fail; fi
     echo "$position $reply" >>attempts
     if is_in "$SIGNALLING" && mkdir signalled 2>/dev/null; then kill -s "$SIGNAL" "$PPID"; fi
@@ -80,6 +81,10 @@ def objects(text: str) -> list[dict]:
 
 def positions_in(text: str) -> list[int]:
     return [item['position'] for item in objects(text)]
+
+
+def as_typed(command: tuple[str, ...], variables: dict[str, str]) -> str:
+    return ''.join(f'{name}={shlex.quote(value)} ' for name, value in variables.items()) + shlex.join(command)
 
 
 @dataclass
@@ -130,7 +135,6 @@ class Run:
         self.skipped = world.settled | (world.maybe_settled - self.received - self.newly_parked)
         self.waiting = {p for p in world.events if p >= before.checkpoint} - world.judged(REJECTS) - self.skipped
         self.passed = {p for p in self.waiting if p < self.after.checkpoint}
-        self.retried = {p for p in before.marked() if p < before.checkpoint or p in world.settled}
         self.asked_for = before.marked() | self.released_by(before.marked() | self.waiting)
         self.unwanted = world.parked_by_filter & world.judged(REJECTS)
         self.failed = (self.attempted | self.waiting & world.judged(FAILS)) - self.handled
@@ -189,19 +193,14 @@ class Run:
             forbid(saved & self.waiting - self.passed, 'handled, but still waiting')
 
     def check_order(self) -> None:
-        """A retry may come at any time with --park event. Otherwise it precedes the later events of its stream, or of all streams."""
+        """A retry may come at any time with --park event. Otherwise it keeps its place in its stream, or among all streams."""
         world = self.world
         arrivals = [p for p, _ in self.attempts]
-        ahead = {p for p in arrivals if p >= self.before.checkpoint and p not in self.waiting}
         in_doubt = world.maybe_settled & self.asked_for  # they may be retried or replayed
         sequences = {stream: [p for p in arrivals if world.stream(p) == stream] for stream in STREAMS}
         for name, sequence in (sequences | {'the log': arrivals} if self.keeps_log_order else sequences).items():
-            # No replay has the events that are no longer selected, so their retries go first.
-            first = itertools.takewhile(lambda p: p not in self.waiting, sequence)
-            outside_replay = ahead.intersection(first) & world.judged(REJECTS)
             if world.park == 'stream' and name in STREAMS or world.park == 'stop':
-                unordered = outside_replay if name in STREAMS else outside_replay | (ahead & self.skipped) | in_doubt
-                order = [p for p in sequence if p not in unordered]
+                order = sequence
             else:
                 order = [p for p in sequence if p in self.waiting - in_doubt]
             require(order == sorted(order), f'{name} is out of order: {order}')
@@ -215,8 +214,7 @@ class Run:
         if self.world.park == 'stop':
             later = {p for p in self.attempted for q in self.newly_parked
                      if p > q and (self.keeps_log_order or self.world.stream(p) == self.world.stream(q))}
-            unselected_retries = self.before.marked() & self.world.judged(REJECTS)  # they go before the replay
-            forbid(later - self.skipped - unselected_retries, 'delivered after --park stop had parked an event')
+            forbid(later, 'delivered after --park stop had parked an event')
 
     def check_end(self) -> None:
         """For a run that was neither killed, stopped nor limited."""
@@ -224,9 +222,9 @@ class Run:
         if not (self.world.park == 'stop' and self.newly_parked):
             free = set(self.after.parked) - self.behind(set(self.after.parked))
             forbid(self.waiting - self.passed, 'still waiting')
-            forbid(self.retried & self.after.marked() & free, 'not retried')
+            forbid(self.before.marked() & self.after.marked() & free, 'not retried')
             if self.world.park == 'stream':
-                forbid(self.released_by(self.retried) & free - self.newly_parked, 'still parked, although the events before them were retried')
+                forbid(self.released_by(self.before.marked()) & free - self.newly_parked, 'still parked, although the events before them were retried')
 
     def check_dry_run(self, announced: list[int], was_stopped: bool) -> None:
         if self.was_killed or self.received != self.handled:
@@ -241,7 +239,6 @@ class Run:
         world = self.world
         answered = (self.handled | self.newly_parked) & self.waiting
         certain = set() if self.was_killed else world.settled | (answered - self.doubtful)
-        certain -= self.behind(self.waiting - self.passed - answered)  # parked before an earlier event was answered
         possible = (world.settled | world.maybe_settled | answered) - certain
         return {p for p in certain if p >= self.after.checkpoint}, {p for p in possible if p >= self.after.checkpoint}
 
@@ -286,7 +283,7 @@ class World:
 
     def act(self, *command: str, statuses: tuple[int, ...] = (0,), **variables: str) -> subprocess.CompletedProcess:
         """Calls a command that the report of a failure shows."""
-        self.history.append(''.join(f'{name}={shlex.quote(value)} ' for name, value in variables.items()) + shlex.join(command))
+        self.history.append(as_typed(command, variables))
         return self.call(*command, statuses=statuses, **variables)
 
     def act_without_effect(self, *command: str, statuses: tuple[int, ...] = (0,), **variables: str) -> str:
@@ -297,10 +294,10 @@ class World:
         require(not added, f'the log has gained {sorted({event["event_type"] for event in objects(added)})}')
         return output
 
-    def start(self, *command: str) -> subprocess.Popen:
-        self.history.append(shlex.join(command) + ' &')
+    def start(self, *command: str, **variables: str) -> subprocess.Popen:
+        self.history.append(as_typed(command, variables) + ' &')
         with open(f'{self.work}/messages', 'a') as messages:
-            self.children.append(subprocess.Popen(command, cwd=self.work, env=self.environment, stdin=subprocess.DEVNULL,
+            self.children.append(subprocess.Popen(command, cwd=self.work, env=self.environment | variables, stdin=subprocess.DEVNULL,
                                                   stdout=subprocess.PIPE, stderr=messages, text=True))
         return self.children[-1]
 
@@ -337,11 +334,13 @@ class World:
         self.history.append(f'    # {state}')
         return before
 
-    def judge(self, before: State, replies: Attempts, status: int, workers: Workers, keeps_log_order: bool = True) -> Run:
-        """Applies the rules for every run, and notes what this one means for the next."""
+    def judge(self, before: State, replies: Attempts, status: int, workers: Workers, keeps_log_order: bool = True,
+              asked_for: Iterable[int] = ()) -> Run:
+        """Applies the rules for every run, and notes what this one means for the next. `asked_for` are retries that were requested during it."""
         self.history.append(f'    # status {status}: ' + ', '.join(str(p) if ok else f'{p} failed' for p, ok in replies))
         run = Run(self, before, replies, status, workers)
         run.keeps_log_order &= keeps_log_order
+        run.asked_for.update(asked_for)
         run.check_losses()
         run.check_repeats()
         run.check_order()
@@ -377,9 +376,25 @@ class World:
         require(self.observe().parked == self.state.parked, 'the seek has changed the parked events')
         forbid({p for p in self.events if (p < position) != (p < self.state.checkpoint)}, 'on the wrong side of the checkpoint')
 
+    def one_parked(self) -> set[int]:
+        """Prefers an event after the checkpoint."""
+        parked = [p for p in self.state.parked if p >= self.state.checkpoint] or list(self.state.parked)
+        return set(self.random.sample(parked, min(1, len(parked))))
+
+    def drop(self) -> None:
+        for position in self.one_parked():
+            self.act('esdb-sub', 'parked', 'drop', NAME, str(position))
+            before = self.observe()
+            require((self.state.checkpoint, self.state.parked.keys()) == (before.checkpoint, before.parked.keys() - {position}),
+                    'the drop has done more than to forget one event')
+            self.parked_by_filter.discard(position)
+
     def retry(self) -> None:
         takes_every = self.chance(0.3)
-        if chosen := {p for p in self.state.parked if takes_every or self.chance(0.6)}:
+        chosen = {p for p in self.state.parked if takes_every or self.chance(0.6)}
+        if not takes_every and self.chance(0.5):
+            chosen = self.one_parked()
+        if chosen:
             self.act('esdb-sub', 'parked', 'retry', NAME, *(['--every'] if takes_every else map(str, sorted(chosen))))
             before = self.observe()
             require(self.state.marked() == before.marked() | chosen, 'other events are marked than were asked for')
@@ -487,6 +502,60 @@ class World:
         else:
             self.random.choice([self.consume, self.consume, self.consume, self.seek, self.retry])()
 
+    def start_with_slow_event(self, slow: int, failing: set[int], awaited: set[int]) -> tuple[subprocess.Popen, State]:
+        """Returns once the awaited events are parked, and a worker has the slow one, unless that is parked. Its first attempt will fail."""
+        self.act('touch', 'slow')
+        consumer = self.start('esdb-tail', '--name', NAME, '--park', self.park, *Workers(3).options(),
+                              SLOW=str(slow), FLAKY=str(slow), FAILING=' '.join(map(str, sorted(failing))))
+        return consumer, self.observe(lambda state: awaited <= state.parked.keys() and state.is_held
+                                      and (slow in state.parked or os.path.exists(f'{self.work}/waits')))
+
+    def append_around_slow_event(self) -> tuple[int | None, set[int]]:
+        """Returns the first new event that the selector accepts, and the new ones after it."""
+        known = set(self.events)
+        self.append(least=5)
+        slow = min(self.judged(ACCEPTS) - known, default=None)
+        return (None, set()) if slow is None or self.group else (slow, {p for p in self.events if p > slow})
+
+    def stop_with_parked_ahead(self) -> None:
+        """Stops a consumer that has parked events after a slow one. Single events are retried or dropped before each of two restarts."""
+        slow, later = self.append_around_slow_event()
+        if slow is None:
+            return
+        self.park = self.random.choice(['event', 'stream', 'stream', 'stream'])
+        failing = {p for p in sorted(later & self.judged(ACCEPTS)) if self.stream(p) != self.stream(slow) and self.chance(0.6)}
+        consumer, before = self.start_with_slow_event(slow, failing, failing | later & self.judged(FAILS))
+        consumer.terminate()
+        self.act('rm', '-f', 'slow')
+        status = self.finish(consumer, statuses=(0, 8, 123))
+        self.act('rm', '-f', 'waits')
+        self.observe()
+        self.judge(before, self.take_replies(), status, Workers(3))
+        for _ in range(2):
+            for _ in range(self.random.randint(1, 2)):
+                self.random.choice([self.retry, self.retry, self.drop])()
+            self.consume()
+
+    def retry_behind_slow_event(self) -> None:
+        """Retries an event that --select has parked, while an earlier one of its stream is unfinished."""
+        slow, later = self.append_around_slow_event()
+        behind = min((p for p in later & self.judged(FAILS) if self.stream(p) == self.stream(slow)), default=None)
+        if behind is None or self.state.parked:
+            return
+        self.park = 'stream'
+        consumer, before = self.start_with_slow_event(slow, set(), later & self.judged(FAILS))
+        self.act('esdb-sub', 'parked', 'retry', NAME, str(behind))
+        self.act('rm', '-f', 'slow')
+        self.observe(State.is_idle)
+        consumer.terminate()
+        status = self.finish(consumer, statuses=(0, 8, 123))
+        self.act('rm', '-f', 'waits')
+        self.observe()
+        replies = self.take_replies()
+        order = [p for p, _ in replies if self.stream(p) == self.stream(slow)]
+        require(order == sorted(order), f'{self.stream(slow)} is out of order: {order}')
+        self.judge(before, replies, status, Workers(3), asked_for={p for p in later if p >= behind and self.stream(p) == self.stream(slow)})
+
     def outage(self) -> None:
         """The handler of a running consumer fails on all events, and recovers. One retry ends the outage, while more events arrive."""
         self.park = self.random.choice(['event', 'stream', 'stream'])
@@ -538,7 +607,7 @@ class World:
         self.act('esdb-sub', 'create', NAME, *self.group, *self.selector)
         self.append()
         weights = {self.append: 4, self.consume: 7, self.seek: 3, self.retry: 4, self.change: 3, self.refused_change: 1,
-                   self.restart: 2, self.outage: 1}
+                   self.restart: 2, self.outage: 1, self.drop: 1, self.stop_with_parked_ahead: 2, self.retry_behind_slow_event: 1}
         for step in self.random.choices(list(weights), list(weights.values()), k=self.args.steps):
             step()
         if self.earlier_tools:
