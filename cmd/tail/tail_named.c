@@ -63,6 +63,16 @@ static void stand_by(void *context, int *timeout_ms) {
     cmd_tail_watch_node(t->db, true, timeout_ms);
 }
 
+static void advise_retry(void *context) {
+    static bool has_advised;
+    const struct tail *t = context;
+
+    if (!has_advised)
+        cmd_message("%s: to deliver parked events again, run: esdb-sub parked retry --every -S %s %s", t->name,
+                    ES_SHELL_WORD(cmd_store_label(t->db)), ES_SHELL_OPERAND(t->name));
+    has_advised = true;
+}
+
 /* ---- printing ---- */
 
 static int write_printed(struct tail *t) {
@@ -371,7 +381,8 @@ int cmd_tail_named(esdb *db, struct tail *t) {
         return status;
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin && !t->o.is_dry_run)
         cmd_served_confirm_output();
-    t->o.hooks = (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep};
+    t->o.hooks =
+        (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep, advise_retry};
     t->o.parking.stays_stopped = stays_stopped();
     t->o.command.stop_before = cmd_lease_until;
     if (!t->o.consume.group)

@@ -86,6 +86,8 @@ int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p
     es_consumer_tell(c, "position %llu (%.*s, version %llu) is parked: %.*s", (unsigned long long)p->position,
                      (int)p->stream_id.len, p->stream_id.at, (unsigned long long)p->version, (int)p->reason.len,
                      p->reason.at);
+    if (c->hooks.parked && !fmt_text_is(p->reason, ES_RETRY_IS_GONE))
+        c->hooks.parked(c->hooks.context);
     forget_retry(c, p->position);
     es_consumer_counts(c, p->stream_id)->parked++;
     return 0;

@@ -30,6 +30,7 @@ struct es_consumer_hooks {
     void (*alive)(void *context, int *timeout_ms);    /* runs in each round while delivering, for a watchdog */
     /* Runs once the subscription is held or joined, if it has a lease to keep. */
     int (*keep_lease)(void *context, const esdb_subscription *held, struct esdb_error *err);
+    void (*parked)(void *context); /* runs after an event was parked that a retry could deliver */
 };
 
 /* What to do if events arrive faster than they are taken. */
