@@ -144,35 +144,47 @@ static int check_since(const esdb_subscription *s, uint64_t version, struct esdb
 }
 
 struct undeletions {
+    const esdb_subscription *s;
+    uint64_t until;
     struct es_stream_filter streams;
     bool is_found;
+    struct esdb_error *err;
 };
 
 static int note_undeletion(void *context, const struct esdb_event *e) {
     struct undeletions *u = context;
+    const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
+    int64_t before, last;
+    int rc;
 
-    u->is_found = es_stream_filter_wants(&u->streams, fmt_name_after(e->stream_id, FMT_META_PREFIX));
+    if (!es_stream_filter_wants(&u->streams, stream))
+        return 0;
+    if ((rc = es_stream_version_before(u->s->db, stream, u->s->state.position, &before, u->err)) != 0 ||
+        (rc = es_stream_version_before(u->s->db, stream, u->until, &last, u->err)) != 0)
+        return rc;
+    u->is_found = last != before;
     return u->is_found ? ESDB_END : 0;
 }
 
-/* ESDB_END: a stream of the selection was undeleted at or after the position. */
-static int check_undeletions(esdb *db, const struct esdb_query *selection, uint64_t position, struct esdb_error *err) {
+/* ESDB_END: a stream of the selection that has events between the checkpoint and `until` was undeleted at or after the position. */
+static int check_undeletions(const esdb_subscription *s, const struct esdb_query *selection, uint64_t until,
+                             uint64_t position, struct esdb_error *err) {
     const struct esdb_text type = fmt_text(fmt_tombstone_type(FMT_TOMBSTONE_UNDELETED));
     struct esdb_query q = es_erasures_query(position);
-    struct undeletions u = {0};
+    struct undeletions u = {.s = s, .until = until, .err = err};
     int rc = es_stream_filter_init(&u.streams, selection, err);
 
     if (rc != 0)
         return rc;
     q.types = &type;
     q.type_count = 1;
-    rc = es_each_event(db, &q, note_undeletion, &u, err);
+    rc = es_each_event(s->db, &q, note_undeletion, &u, err);
     es_stream_filter_release(&u.streams);
     return rc == 0 && u.is_found ? ESDB_END : rc;
 }
 
-/* ESDB_END: the selector may match more events than when the log ended at the position, so the record would skip some. */
-static int check_selection(const esdb_subscription *s, uint64_t position, struct esdb_error *err) {
+/* ESDB_END: the selector may match more events before `until` than when the log ended at the position, so the record would skip some. */
+static int check_selection(const esdb_subscription *s, uint64_t until, uint64_t position, struct esdb_error *err) {
     enum es_schema_difference schemas = ES_SCHEMAS_SAME;
     esdb_selector *selector;
     int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
@@ -185,7 +197,7 @@ static int check_selection(const esdb_subscription *s, uint64_t position, struct
     if (q->select.at || q->match.at || q->type_count > 0 || q->where_count > 0 || q->tag_count > 0)
         rc = es_schemas_compare(s->db, q, position, &schemas, err);
     if (rc == 0)
-        rc = schemas == ES_SCHEMAS_DIFFERENT ? ESDB_END : check_undeletions(s->db, q, position, err);
+        rc = schemas == ES_SCHEMAS_DIFFERENT ? ESDB_END : check_undeletions(s, q, until, position, err);
     esdb_selector_close(selector);
     return rc;
 }
@@ -236,7 +248,7 @@ static int take_record(struct es_recorded_answers *r, const esdb_subscription *s
         if (es_buffer_add(&r->open, &position, sizeof position) != 0)
             return -ENOMEM;
     }
-    if ((rc = check_since(s, r->state, err)) == 0 && (rc = check_selection(s, record->position, err)) == 0)
+    if ((rc = check_since(s, r->state, err)) == 0 && (rc = check_selection(s, until, record->position, err)) == 0)
         r->until = until;
     return rc;
 }

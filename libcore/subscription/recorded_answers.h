@@ -10,7 +10,8 @@
  *
  * Only the newest one counts, and only while "$sub:NAME" has every version after V, and none of them has created, changed or
  * moved the subscription. A scavenge removes all states but the newest, so a holder writes the record after its last state.
- * It also covers the events that the selector has rejected, so it is void once an undeletion or a schema may change that verdict.
+ * It also covers the events that the selector has rejected, so it is void once an undeletion or a schema may change that verdict
+ * for an event in its range.
  * Partitions and groups have no record, since each of their holders knows only its own streams. */
 #ifndef ES_SUBSCRIPTION_RECORDED_ANSWERS_H
 #define ES_SUBSCRIPTION_RECORDED_ANSWERS_H

@@ -136,6 +136,15 @@ next_run_has() {
     next_run_has '4 6' moved
 }
 
+@test "an undeletion repeats nothing if the stream has no event among the saved answers" {
+    esdb-stream delete o0
+    esdb-stream delete o7
+    acknowledge '1 3 4' m 'o*'
+    esdb-stream undelete o0 2>/dev/null
+    esdb-stream undelete o7
+    next_run_has '2 5 6 7' m
+}
+
 @test "an undeletion or a schema that makes the selector match more skips nothing" {
     esdb-stream delete o3
     acknowledge '2 4' undeleted 'o*'
