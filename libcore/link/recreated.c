@@ -38,6 +38,25 @@ static bool has_first_copy(const esdb_link *l) {
     return es_stream_trace(l->db, l->stream[ES_LINK_COPIES], 0, &first, NULL) == 0 && first.checksum != 0;
 }
 
+static bool find_source(const struct esdb_event *copy, uint64_t *position) {
+    return es_json_number(fmt_json_get(copy->metadata, ES_LINK_ORIGIN_KEY), "position", position);
+}
+
+/* Advances q->from_position past the copies whose sources lie before the start of the new link. */
+static void pass_copies_of_earlier_sources(const struct recreation *r, struct esdb_query *q) {
+    struct esdb_query copies = es_stream_query(&r->earlier->stream[ES_LINK_COPIES], ES_WITH_HIDDEN | ES_OMITS_SILENTLY);
+    struct esdb_event e;
+    esdb_cursor *c;
+    uint64_t source;
+    copies.from_position = q->from_position;
+    copies.to_position = q->to_position;
+    if (esdb_cursor_resume(r->earlier->db, &copies, NULL, 0, &c, NULL) != 0)
+        return;
+    while (esdb_cursor_next(c, &e, NULL) == 0 && find_source(&e, &source) && source < r->definition->start)
+        q->from_position = e.position + 1;
+    esdb_cursor_close(c);
+}
+
 /* Returns 0 if the reader may have passed a copy whose source is copied again, ESDB_END if it has not, or an error. A copy comes
  * after its source, so those before the start of the new link do not count. Scavenged copies cannot be ruled out. */
 static int find_passed_copy(const struct recreation *r, const struct es_named_reader *reader, struct esdb_error *err) {
@@ -52,7 +71,8 @@ static int find_passed_copy(const struct recreation *r, const struct es_named_re
         return es_find_selected_stream(&q, l->stream[ES_LINK_COPIES], err);
     q.to_position = end - 1;
     q.to_version = l->checkpoint.next_copy - 1;
-    return es_first_selected(l->db, &q, l->stream[ES_LINK_COPIES], &position, err);
+    pass_copies_of_earlier_sources(r, &q);
+    return q.from_position < end ? es_first_selected(l->db, &q, l->stream[ES_LINK_COPIES], &position, err) : ESDB_END;
 }
 
 static void warn_of_repeats(const esdb_link *l, const struct es_named_reader *reader) {
@@ -104,7 +124,7 @@ static uint64_t source_of_copy(const esdb_link *l, uint64_t position) {
     uint64_t source = 0;
     q.from_position = q.to_position = position;
     if (esdb_cursor_resume(l->db, &q, NULL, 0, &c, NULL) == 0 && esdb_cursor_next(c, &e, NULL) == 0)
-        (void)es_json_number(fmt_json_get(e.metadata, ES_LINK_ORIGIN_KEY), "position", &source);
+        (void)find_source(&e, &source);
     esdb_cursor_close(c);
     return source;
 }

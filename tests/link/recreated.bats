@@ -250,3 +250,20 @@ copy_and_fold() {
     assert_silent "$OLD/esdb-link" run --once --strict
     assert_equal "$(copies l), $(PATH=$OLD:$PATH total)" '10 20 30, 60'
 }
+
+@test "a link that begins with the first copy that a reader has missed does not warn of repeats" {
+    add 3 s 1
+    esdb-link create l s --jq .
+    esdb-link run --once
+    assert_equal "$(delivered m --link l --limit 1)" 1
+    esdb-link delete --with-stream l
+    affects 'subscription m' esdb-link create l s --jq . --from end
+    advises 'subscription m' '--from pos:1 '
+    run_advice 'subscription m'
+    affects '' esdb-link create l s --jq . --from pos:1
+    esdb-link run --once
+    assert_equal "$(delivered m)" '2 3'
+    esdb-link delete --with-stream l
+    affects 'subscription m' esdb-link create l s --jq . --from pos:2
+    advises 'subscription m' 'may get them twice'
+}
