@@ -79,6 +79,16 @@ void es_release_unborrowed(esdb *db) {
     }
 }
 
+void es_release_log(esdb *db) {
+    assert(db->borrowers == 0);
+    es_version_cache_release(db);
+    es_directory_close(db->directory);
+    db->directory = NULL;
+    es_active_close(db);
+    es_live_close(db);
+    es_segments_close(db);
+}
+
 /* Returns false if a borrower still needs one of the outdated segments. */
 static bool release_segments(esdb *db, uint64_t current) {
     bool is_complete = es_segments_close_abandoned(db, is_borrowed);

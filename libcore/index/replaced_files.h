@@ -20,6 +20,9 @@ struct es_borrower {
 void es_borrower_add(esdb *db, struct es_borrower *b);
 void es_borrower_remove(esdb *db, struct es_borrower *b);
 
+/* Closes all segments and indexes, for a handle that nobody may call for a long time. Nothing may be borrowed. */
+void es_release_log(esdb *db);
+
 /* Closes the replaced and deleted files that no borrower needs. It is cheap enough for every call of the library.
  *
  * It does nothing while the handle holds a lock, or has a borrower that was not added with es_borrower_add(). Code that keeps a

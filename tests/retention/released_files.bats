@@ -50,6 +50,16 @@ scavenge() {
     done
 }
 
+@test "readers of a link release replaced files" {
+    esdb-link create view s
+    start out.plain esdb-tail --link view --from start
+    start out.named esdb-tail --link view --name named
+    start out.exec esdb-tail --link view --name exec --batch 500 --exec -- cat
+    for file in out.*; do wait_for 60 has_lines "$file" 4000; done
+    scavenge
+    assert_releases "${CLIENTS[@]}"
+}
+
 @test "standbys release replaced files, and take over afterwards" {
     start out.holder esdb-tail s --name named
     start out.part esdb-tail s --name parts --partition 1/1
