@@ -9,6 +9,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
+#include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/park_mode.h"
 
 #define HOLDER_ROOM 300 /* for a process id and a host name */
@@ -296,12 +297,15 @@ static int nagios(const struct sub_request *r, const struct verdict *v, int fail
 
 /* Opens the named subscriptions, or those that were listed, except for any that were removed since. Returns 0 or an
  * exit status. */
-static int open_all(esdb *db, const struct esdb_text *all, char **names, size_t n, struct shown *shown) {
+static int open_all(esdb *db, const struct sub_request *r, const struct esdb_text *all, char **names, size_t n,
+                    struct shown *shown) {
     int status = 0;
 
     for (size_t i = 0; i < n && (status == 0 || !all); i++) {
         struct esdb_error err = {0};
-        int rc = esdb_subscription_open(db, all ? all[i] : fmt_text(names[i]), 0, &shown[i].sub, &err);
+        const struct esdb_text name = all ? all[i] : fmt_text(names[i]);
+        int rc = r->action == LIST ? es_sub_open_even_without_selector(db, name, &shown[i].sub, &err)
+                                   : esdb_subscription_open(db, name, 0, &shown[i].sub, &err);
         int failed = rc == 0 || (all && rc == ESDB_ENOTFOUND) ? 0 : cmd_report(rc, &err);
 
         if (rc != 0)
@@ -327,7 +331,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
     shown = cmd_alloc((n + 1) * sizeof *shown);
     if (status == 0) {
         put_lag_titles(r);
-        status = open_all(db, all, names, n, shown);
+        status = open_all(db, r, all, names, n, shown);
     }
     if (shows_lag(r))
         failed = find_lags(shown, n);

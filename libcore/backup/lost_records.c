@@ -14,6 +14,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/ds_record.h"
+#include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/subscription.h"
 
 #define UNKNOWN UINT64_MAX
@@ -242,6 +243,39 @@ static int report(const struct check *m, const struct loss *l) {
     return m->o->finding ? m->o->finding(m->o->context, &f) : 0;
 }
 
+/* Repeats the state with the record of the backup, unless that is of a later subscription of this name. */
+static int take_selector(struct check *m, esdb_subscription *s, struct loss *l) {
+    struct es_sub_state next = s->state;
+    esdb_subscription *later = NULL;
+    int rc = 0;
+    l->outcome = "the backup no longer has its selector; 'esdb-sub info' says how to create the subscription again";
+    if (esdb_subscription_open(m->from, es_sub_name(s), 0, &later, NULL) == 0 &&
+        later->record.created_us <= s->state.saved_us) {
+        l->outcome = "it keeps its restored position, and takes the selector of the backup; see esdb-sub info";
+        if (later->record.made_since > m->end->position)
+            later->record.made_since = 0;
+        next.kind = ES_SUB_CHANGED; /* which voids the answers, since the selector may differ */
+        rc = es_sub_write_state(s, &next, &later->record, &(struct es_sub_change){.restates = true}, m->err);
+    }
+    esdb_subscription_close(later);
+    return rc;
+}
+
+/* The newest state of a subscription may be intact, and refer to a record that a later one has replaced. */
+static int check_selector(struct check *m, struct esdb_text stream) {
+    struct loss l = {.stream = stream};
+    struct esdb_error why = {0};
+    esdb_subscription *s;
+    if (!fmt_name_has_prefix(stream, FMT_SUB_PREFIX))
+        return 0;
+    int rc = es_sub_open_without_selector(m->to, fmt_name_after(stream, FMT_SUB_PREFIX), &s, &why);
+    if (rc != 0) /* an unreadable state is reported when it is used */
+        return rc == ESDB_END || rc == ESDB_ECORRUPT ? 0 : es_pass_on(m->err, rc, &why);
+    rc = take_selector(m, s, &l);
+    esdb_subscription_close(s);
+    return rc == 0 ? report(m, &l) : rc;
+}
+
 static int check_stream(struct check *m, struct esdb_text stream) {
     struct loss l = {.stream = stream, .row = fmt_system_stream_of(stream)};
     esdb_cursor *cursor = NULL;
@@ -275,7 +309,8 @@ int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, 
     if (rc < 0) /* the salvage has reported which positions are lost */
         return salvaged && rc == ESDB_ECORRUPT ? 0 : rc;
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = check_stream(&m, names[i]);
+        if ((rc = check_stream(&m, names[i])) == 0)
+            rc = check_selector(&m, names[i]);
     free(names);
     return rc;
 }

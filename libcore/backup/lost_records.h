@@ -3,6 +3,7 @@
  * so that nothing is written twice or skipped silently:
  *
  *   a subscription                        is defined as in the backup, and begins again at its start
+ *   one that has only lost its selector   keeps its position, and gets the backup's selector
  *   a link's definition, a /ds stream     get the backup's definition
  *   a stream with FMT_PART_OF_FRAME       gets an FMT_RECORD_LOST, on which its writer refuses to continue
  *
