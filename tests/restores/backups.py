@@ -7,6 +7,7 @@ import re
 import shlex
 
 from checks import check_archives, check_files, check_verifies, compare, names, read_log, secrets_in
+from jobs import check_jobs_go_on, tells_of_jobs
 from model import COPIES, OWN, STREAMS, Answer, Event, History, Losses, Span, had_happened, has_undated_erasure, has_undated_miss, losses_of, of_unknown_length
 from places import repeat_later_changes, take_later_changes
 from steps import Mount, RepeatErasures, Step, give_up_emptied_places, run_scavenge
@@ -122,7 +123,7 @@ def check_report(world: World, result: Result, losses: Losses) -> None:
         world.complain('a restore names a stream that lacks nothing', f'{sorted(named - losses.possible)}, {result}')
     if losses.removed and result.status != 9:
         world.complain('a restore that lacks events exits with status 0', f'{sorted(losses.removed)}, {result}')
-    if result.status == 9 and not losses.possible:
+    if result.status == 9 and not losses.possible and not tells_of_jobs(result):
         world.complain('a restore that lacks nothing exits with status 9', result)
 
 
@@ -169,6 +170,7 @@ class Restore(Step):
         result, end = self.restore(world, source.history, ['--erasures', 's'] * takes_erasures)
         world.require(result, 'a restore', 0, 9)
         world.counts['restores'] += 1
+        world.told += result.err
         state = self.state_at(world, source, end)
         past = state.cut(end)
         newest = source.history.cut(end)
@@ -193,6 +195,8 @@ class Restore(Step):
         if has_undated_miss(state, past) and f'link {COPIES} may miss' in result.err:
             losses.possible.add(STREAMS[0])
         check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
+        if self.to:
+            check_jobs_go_on(world, 's')
         repeat_later_changes(world, end)
         check_restored(world)
 
@@ -248,6 +252,7 @@ class Salvage(Step):
         if victim.stream not in result.err + result.out:
             world.complain('a salvage does not name the stream that lacks an event', result)
         world.counts['salvages'] += 1
+        world.told += result.err + result.out
         past = store.copy()
         past.events.remove(victim)
         past.lost.add(victim)

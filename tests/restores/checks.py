@@ -72,9 +72,9 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
         for direction, wanted in (((), events), (('--reverse',), events[::-1])):
             if not bounds and not direction:  # that is the whole read
                 continue
-            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position')
+            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position,stream_id')
             world.require(result, f'{what} and a range', 0, status)
-            positions = [json.loads(line)['position'] for line in result.out.splitlines()]
+            positions = [e['position'] for e in map(json.loads, result.out.splitlines()) if e['stream_id'] in (*STREAMS, COPIES)]
             if [position for position in positions if position not in later] != [e.position for e in wanted]:
                 raise world.diverged(f'{what} and a range or in reverse gives other events',
                                      f'{positions} instead of {[e.position for e in wanted]}')

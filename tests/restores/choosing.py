@@ -6,6 +6,7 @@ import random
 from collections.abc import Iterator
 
 from backups import Backup, Copy, PutBack, Restore, Salvage, Send
+from jobs import RunJobs
 from model import COPIES, STREAMS
 from places import ChangeDirectory, DeleteSpareCopy, Expire, ExpireDirectory, MislayArchive, Relocate
 from steps import Append, Configure, Erase, Inspect, Mount, RepeatErasures, RunLink, Scavenge, SetArchive, Shrink, Step, Tail, Unmount
@@ -16,7 +17,7 @@ WEIGHTS = {'append': 16, 'scavenge': 8, 'nights': 3, 'erase': 4, 'link': 3, 'bac
            'restore': 3, 'salvage': 0.4, 'away': 0.7, 'mislay': 2, 'inspect': 1.5, 'roll back': 0.7, 'erase again': 0.7, 'shrink': 2,
            'set archive': 1.5, 'go back': 1, 'change directory': 1.5, 'relocate': 2.5, 'expire': 2.5, 'outlive directory': 1.5,
            'backup with archive': 3, 'change between backups': 2, 'rehearse': 2.5, 'replace': 1.5, 'delete spare copy': 1,
-           'backup before compaction': 1}
+           'backup before compaction': 1, 'jobs': 4, 'days with jobs': 1.5}
 
 
 class Chooser:
@@ -157,6 +158,17 @@ class Chooser:
         for point in sorted(self.random.sample(points[-6:], 2), reverse=True):
             yield Restore(self.next(), 's', self.random.choice(('position', 'time')), point, 0, False)
 
+    def days_with_jobs(self) -> Iterator[Step]:
+        """Jobs run by day and scavenges by night, and the store is restored to one of those days."""
+        stream, points = self.random.choice(STREAMS), []
+        for _ in range(self.random.randint(2, 3)):
+            yield from (self.append(stream, 33000), self.append(stream), RunJobs(self.next()))
+            points.append(self.number)
+            if self.random.random() < 0.5:
+                yield from (self.append(stream, 33000), self.append(stream, 33000), RunJobs(self.next()))
+            yield self.scavenge(stream)
+        yield Restore(self.next(), 's', 'position', self.random.choice(points), self.random.choice((0, 0, 1, 3)), False)
+
     def outlive_directory(self) -> Iterator[Step]:
         """A policy gets a new directory, all archives in the old one expire, and then an archive is lost."""
         stream = self.random.choice(STREAMS)
@@ -176,6 +188,8 @@ class Chooser:
             case 'outlive directory': yield from self.outlive_directory()
             case 'nights': yield from self.nights(10)
             case 'erase': yield self.erase()
+            case 'jobs': yield RunJobs(self.next())
+            case 'days with jobs': yield from self.days_with_jobs()
             case 'link': yield RunLink(self.next())
             case 'backup': yield self.backup()
             case 'backup with archive': yield self.backup_with_archive()

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 
 from backups import Restore
 from checks import FIELDS, check_unchanged, check_verifies, compare, identities, keys_in, names, parse, read_log, secrets_in
+from jobs import check_jobs_go_on
 from model import COPIES, OWN, STREAMS, Event, History
 from places import archive_of
 from steps import Step, erase
@@ -62,6 +63,9 @@ def restore_whole(world: World, restore: Restore, history: History, directory: s
     before = identities(world, 'far', directory or 'far')
     result, end = restore.restore(world, history, [f'--archive={directory}'] * bool(directory))
     world.require(result, what, 0, *[9] * bool(restore.to))
+    world.told += result.err
+    if restore.to:
+        check_jobs_go_on(world, 'new')
     check_unchanged(world, 'a restore changes archives outside the store', before, 'far', directory or 'far')
     if directory:
         check_omitted(world, directory, not (restore.to or history.shared_places or history.unfinished))

@@ -64,6 +64,7 @@ class World:
     is_configured: bool = False  # defaults.retention.archive names the store's present place outside it
     complete_backup: Saved | None = None  # the backup with archives, if its last run had status 0
     has_unmarked_fork: bool = False  # a copy was put back
+    told: str = ''  # the messages of all restores
     step: int = 0
     script: list[str] = dataclasses.field(default_factory=list)
     failures: list[Failure] = dataclasses.field(default_factory=list)
