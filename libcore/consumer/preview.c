@@ -101,8 +101,11 @@ static struct esdb_parked_entry *find_parked(const struct preview *v, uint64_t p
     return v->parked_count > 0 ? bsearch(&position, v->parked, v->parked_count, sizeof *v->parked, es_by_number) : NULL;
 }
 
-/* The real run would mark it for a retry. */
+/* The real run would mark it for a retry. The events that would be parked before it have no records, so they are looked for first. */
 static int release_follower(struct preview *v, const struct esdb_parked *p) {
+    if (es_held_blocks(&v->held, v->c, p->stream_id, FMT_TEXT(""), p->position))
+        return 0;
+
     uint64_t position;
     int rc = es_held_first_follower(&v->held, v->c, p, &position);
     struct esdb_parked_entry *entry = rc == 0 ? find_parked(v, position) : NULL;

@@ -87,6 +87,16 @@ replay_marked() {
     next_run_has '5 6'
 }
 
+@test "a dry run knows that a retry would be parked behind an event on which the selector fails" {
+    put a a
+    run -123 esdb-tail --name m a --from pos:1 --park stream --once --exec --retries 0 -- false
+    esdb-tail --name m a --change --select 'if .data.n == 0 then error else true end' --once
+    esdb-sub parked retry m 1
+    esdb-sub seek m start
+    next_run_has ''
+    assert_equal "$(parked)" '0 1'
+}
+
 @test "a retry waits for earlier events of its stream that were read past" {
     { events 1500 a; events 1 b; } | esdb-append -q
     esdb-sub create m a b --select 'if .position == 1499 then error else true end'
