@@ -132,7 +132,7 @@ int es_erasure_records_load(esdb *db, struct es_erasure_records *out, struct esd
     struct esdb_text *names = NULL;
     size_t count = 0;
     *out = (struct es_erasure_records){0};
-    int rc = es_stream_names(db, FMT_TEXT(FMT_ERASURE_PREFIX), &names, &count, err);
+    int rc = es_readable_stream_names(db, FMT_TEXT(FMT_ERASURE_PREFIX), &names, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = load_one(db, names[i], out, err);
     free(names);

@@ -1,8 +1,11 @@
 #include "libcore/index/segment_view.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "format/checksum.h"
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/point_read.h"
@@ -316,18 +319,68 @@ static int add_name(struct es_buffer *out, struct esdb_text name, struct esdb_te
     return rc == 0 ? es_buffer_add(out, name.at, name.len) : rc;
 }
 
-/* Adds streams whose first event in the segment is here. Names are taken from the log unverified: a look-up of such a
- * stream shows whether it exists. */
-static int names_in_live(struct es_view *v, struct esdb_text prefix, struct es_buffer *out) {
+/* Reads the stream's name in an event. The hash in the entry verifies it, for less than the event's checksum would cost. */
+static bool read_name(const struct es_view *v, const struct fmt_live_entry *entry, struct esdb_text *out) {
+    struct fmt_event e;
+    if (!es_live_read(v->seg, entry, &e))
+        return false;
+    *out = e.stream_id;
+    return (uint32_t)(fmt_checksum(out->at, out->len) >> 32) == entry->stream_hash;
+}
+
+/* ESDB_ECORRUPT: the event is intact, so it is the index that is wrong. */
+static int note_unnamed(struct es_view *v, struct es_event_place place, struct es_unnamed *out) {
+    struct esdb_error why = {0};
+    struct fmt_event e;
+    if (es_view_event_at(v, place, &e, &why) != ESDB_ECORRUPT)
+        return ESDB_ECORRUPT;
+    *out = (struct es_unnamed){why, v->seg->header.first_position + place.ordinal};
+    return 0;
+}
+
+/* Goes on from an event whose name is damaged. A later event of the same stream may have the name. */
+static int names_after_damage(struct es_view *v, uint32_t from, struct esdb_text prefix, struct es_buffer *out,
+                              struct es_unnamed *unnamed) {
+    bool *lacks_name = es_calloc(v->events, sizeof *lacks_name); /* set for the newest event of each such stream */
+    struct fmt_live_entry entry;
+    struct esdb_text name;
+    int rc = lacks_name ? 0 : -ENOMEM;
+    for (uint32_t i = from; rc == 0 && i < v->events; i++) {
+        if (!es_live_entry(v->db, i, &entry) || entry.prev > i) {
+            rc = ESDB_ECORRUPT;
+        } else if (entry.prev == 0 || lacks_name[entry.prev - 1]) {
+            if (entry.prev > 0)
+                lacks_name[entry.prev - 1] = false;
+            lacks_name[i] = !read_name(v, &entry, &name);
+            rc = lacks_name[i] ? 0 : add_name(out, name, prefix);
+        }
+    }
+    const bool *last = rc == 0 ? memrchr(lacks_name, true, v->events) : NULL;
+    if (last) {
+        const uint32_t ordinal = (uint32_t)(last - lacks_name);
+        rc = es_live_entry(v->db, ordinal, &entry)
+                 ? note_unnamed(v, (struct es_event_place){ordinal, entry.offset8}, unnamed)
+                 : ESDB_ECORRUPT;
+    }
+    free(lacks_name);
+    return rc;
+}
+
+/* Takes the name of each stream from its first event in the segment. */
+static int names_in_live(struct es_view *v, struct esdb_text prefix, struct es_buffer *out,
+                         struct es_unnamed *unnamed) {
     int rc = v->events > 0 ? es_segment_map(v->db, v->seg, NULL) : 0; /* a mapping takes at least 64 MiB of addresses */
     es_live_expect(v->db, v->events);
-    for (uint64_t i = 0; rc == 0 && i < v->events; i++) {
+    for (uint32_t i = 0; rc == 0 && i < v->events; i++) {
         struct fmt_live_entry entry;
-        struct fmt_event e;
-        if (!es_live_entry(v->db, (uint32_t)i, &entry))
+        struct esdb_text name;
+        if (!es_live_entry(v->db, i, &entry))
             return ESDB_ECORRUPT;
-        if (entry.nth == 0 && es_live_read(v->seg, &entry, &e))
-            rc = add_name(out, e.stream_id, prefix);
+        if (entry.nth > 0)
+            continue;
+        if (!read_name(v, &entry, &name))
+            return names_after_damage(v, i, prefix, out, unnamed);
+        rc = add_name(out, name, prefix);
     }
     return rc;
 }
@@ -346,11 +399,12 @@ static int names_in_table(struct es_view *v, struct esdb_text prefix, struct es_
     return rc < 0 ? ESDB_ECORRUPT : 0;
 }
 
-int es_view_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *out, struct esdb_error *err) {
+int es_view_list_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *out, struct es_unnamed *unnamed,
+                       struct esdb_error *err) {
     size_t had = out->len;
     int rc = settle(v, err);
     if (rc == 0)
-        rc = v->live ? names_in_live(v, prefix, out) : names_in_table(v, prefix, out);
+        rc = v->live ? names_in_live(v, prefix, out, unnamed) : names_in_table(v, prefix, out);
     if (rc == ESDB_ECORRUPT) {
         out->len = had;
         rc = fall_back(v, err);
@@ -359,14 +413,22 @@ int es_view_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *
     return rc == -ENOMEM ? es_fail(err, rc, "%s", v->db->path) : rc;
 }
 
+int es_view_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *out, struct esdb_error *err) {
+    struct es_unnamed ignored;
+    return es_view_list_names(v, prefix, out, &ignored, err);
+}
+
+static bool ends_early(const struct es_segment *s) {
+    return s->has_index && s->partial && s->index.table.header.end_position < s->index_end;
+}
+
 int es_segment_is_whole(const esdb *db, const struct es_segment *s, struct esdb_error *err) {
     struct es_index_damage d;
     bool damaged = s->has_index && es_index_damage(&s->index.table, 0, &d) == 0 &&
                    s->header.first_position + d.first_event < s->index_end;
-    bool is_short = s->has_index && s->partial && s->index.table.header.end_position < s->index_end;
     if (damaged)
         return es_fail_offset(err, ESDB_ECORRUPT, db, s->name, d.offset, "damaged; events may be missing");
-    const char *wrong = is_short ? "the segment ends too early" : s->next_wrong;
+    const char *wrong = ends_early(s) ? "the segment ends too early" : s->next_wrong;
     return wrong ? es_fail_segment(err, ESDB_ECORRUPT, db, s->name, s->size, "%s", wrong) : 0;
 }
 
@@ -379,6 +441,36 @@ int es_index_is_whole(const esdb *db, struct esdb_error *err) {
             if ((!first || s->name < first->name) && es_segment_is_whole(db, s, NULL) < 0)
                 first = s;
     return first ? es_segment_is_whole(db, first, err) : 0;
+}
+
+static uint64_t last_damage_in(const struct es_segment *s, uint64_t end) {
+    const struct fmt_table *t = &s->index.table;
+    struct es_index_damage d;
+    uint64_t last = 0;
+    if (!s->has_index)
+        return 0;
+    if ((s->next_wrong || ends_early(s)) && t->header.end_position < end)
+        return t->header.end_position;
+    for (uint32_t i = 0; es_index_damage(t, i, &d) == 0; i++)
+        if (s->header.first_position + d.first_event < MIN(end, s->index_end))
+            last = MAX(last, s->header.first_position + d.first_event);
+    return last;
+}
+
+uint64_t es_index_last_damage(const esdb *db, uint64_t end) {
+    uint64_t last = 0;
+    for (size_t i = 0; db->suspects && i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
+            last = MAX(last, last_damage_in(s, end));
+    return last;
+}
+
+uint64_t es_segment_begins_by(const esdb *db, uint64_t name, uint64_t end) {
+    for (size_t i = 0; i < ES_SEGMENT_CHAINS; i++)
+        for (const struct es_segment *s = db->segments[i]; s; s = s->next)
+            if (s->name > name)
+                end = MIN(end, s->header.first_position);
+    return end;
 }
 
 int es_stream_version(struct es_view *active, struct esdb_text stream, uint64_t *version, uint32_t *last,

@@ -94,8 +94,19 @@ int es_view_wrong(const struct es_view *v, uint32_t ordinal, uint64_t offset, co
 int es_view_event(struct es_view *v, uint32_t ordinal, struct fmt_event *out, struct esdb_error *err);
 int es_view_event_at(struct es_view *v, struct es_event_place place, struct fmt_event *out, struct esdb_error *err);
 
-/* Adds the streams of the segment whose names begin with `prefix` to out, each as a length byte and the name. Includes
- * streams whose events are all after the end of the view. */
+/* Streams of the active segment whose names cannot be read in any of their events. All zero: there are none. */
+struct es_unnamed {
+    struct esdb_error damage; /* ESDB_ECORRUPT, with the location of the newest such event */
+    uint64_t position;        /* of that event */
+};
+
+/* Adds the streams of the segment whose names begin with `prefix` to out, each as a length byte and the name. May include
+ * streams whose events are all after the end of the view. A name that cannot be read may have that prefix, so it is reported in
+ * *unnamed, which is otherwise left alone. The handle does not remember this damage, so other streams stay usable. */
+int es_view_list_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *out, struct es_unnamed *unnamed,
+                       struct esdb_error *err);
+
+/* The same for a caller that does no harm if it overlooks a stream. */
 int es_view_names(struct es_view *v, struct esdb_text prefix, struct es_buffer *out, struct esdb_error *err);
 
 /* Returns ESDB_ECORRUPT if the index of that segment was built from damaged data, or the next segment is missing. */
@@ -104,6 +115,12 @@ int es_segment_is_whole(const esdb *db, const struct es_segment *s, struct esdb_
 /* Returns ESDB_ECORRUPT, with the first location, if an index that this handle uses was built from a damaged segment:
  * then events that were not found may have been there. Returns 0 otherwise. */
 int es_index_is_whole(const esdb *db, struct esdb_error *err);
+
+/* Of the damaged or missing parts for which that fails: returns where the last one begins that does so before `end`; 0: none. */
+uint64_t es_index_last_damage(const esdb *db, uint64_t end);
+
+/* Returns a position at or before which a segment begins, or else `end`. It opens no file, so it serves for one that is lost. */
+uint64_t es_segment_begins_by(const esdb *db, uint64_t name, uint64_t end);
 
 /* Opens or refreshes the directory of all sealed segments before `active`. *out is borrowed. */
 int es_directory_get(esdb *db, uint64_t active, struct es_directory **out, struct esdb_error *err);

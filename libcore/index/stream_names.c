@@ -37,14 +37,17 @@ static int add_name(void *context, const struct es_directory_stream *s) {
 }
 
 /* Collects the names, each as a length byte and the name, unsorted. */
-static int gather(esdb *db, struct esdb_text prefix, struct es_buffer *names, struct esdb_error *err) {
+static int gather(esdb *db, struct esdb_text prefix, bool needs_all, struct es_buffer *names, struct esdb_error *err) {
+    struct es_unnamed unnamed = {0};
     struct es_horizon vis;
     struct es_view active;
     int rc = es_horizon(db, &vis, err);
     if (rc == 0)
         rc = es_view_open(db, vis.segment, vis.end_position, &active, err);
     if (rc == 0)
-        rc = es_view_names(&active, prefix, names, err);
+        rc = es_view_list_names(&active, prefix, names, &unnamed, err);
+    if (rc == 0 && needs_all)
+        rc = es_pass_on(err, unnamed.damage.code, &unnamed.damage);
     if (rc == 0)
         rc = es_each_sealed_stream(db, vis.segment, prefix, add_name, names, err);
     if (rc == 0)
@@ -52,11 +55,11 @@ static int gather(esdb *db, struct esdb_text prefix, struct es_buffer *names, st
     return rc < 0 ? rc : es_horizon_is_whole(db, &vis, err);
 }
 
-int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names, size_t *count,
-                    struct esdb_error *err) {
+static int list_names(esdb *db, struct esdb_text prefix, bool needs_all, struct esdb_text **names, size_t *count,
+                      struct esdb_error *err) {
     struct es_buffer found = {0};
     size_t n = 0, kept = 0;
-    int rc = gather(db, prefix, &found, err);
+    int rc = gather(db, prefix, needs_all, &found, err);
     for (size_t at = 0; at < found.len; at += 1u + found.at[at])
         n++;
     struct esdb_text *list = rc == 0 ? es_malloc(n * sizeof *list + found.len + 1) : NULL;
@@ -75,4 +78,14 @@ int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names,
     *names = list;
     *count = kept;
     return 0;
+}
+
+int es_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names, size_t *count,
+                    struct esdb_error *err) {
+    return list_names(db, prefix, true, names, count, err);
+}
+
+int es_readable_stream_names(esdb *db, struct esdb_text prefix, struct esdb_text **names, size_t *count,
+                             struct esdb_error *err) {
+    return list_names(db, prefix, false, names, count, err);
 }

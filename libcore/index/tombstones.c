@@ -50,6 +50,8 @@ static int newest_in_places(esdb *db, const struct es_place *place, size_t count
     while (rc == ESDB_ENOTFOUND && count-- > 0) {
         struct es_view v;
         rc = es_view_open(db, place[count].segment, UINT64_MAX, &v, err);
+        if (rc == ESDB_ECORRUPT)
+            out->lost_segment = place[count].segment;
         if (rc == 0)
             rc = v.seg->header.first_position < end_position ? newest_in(&v, meta, end_position, out, err)
                                                              : ESDB_ENOTFOUND;
@@ -143,10 +145,16 @@ int es_version_is_gone(esdb *db, struct esdb_text stream, uint64_t version, bool
 
 static const struct esdb_text prefix = {FMT_META_PREFIX, FMT_LEN(FMT_META_PREFIX)};
 
+/* Notes that a part of the log from this position on cannot be read. A tombstone there would hide earlier events. */
+static void doubt_until(struct es_tombstones *l, uint64_t position) {
+    l->doubt_end = MAX(l->doubt_end, position);
+}
+
 /* Stores the tombstones of one $meta: stream. After damage, the known ones stay. */
 static int keep(struct es_tombstones *l, struct esdb_text meta, int found,
                 const struct es_stream_tombstones *tombstones, struct esdb_error *err) {
-    l->doubt_end = MAX(l->doubt_end, tombstones->damaged_at);
+    l->damaged_at = MAX(l->damaged_at, tombstones->damaged_at);
+    doubt_until(l, l->damaged_at);
     if (found == ESDB_ECORRUPT || found == ESDB_ENOTFOUND)
         return 0;
     if (found < 0)
@@ -165,7 +173,12 @@ static bool is_known(const struct es_tombstones *l, struct esdb_text meta) {
 static int gather_view(struct es_tombstones *l, struct es_view *v, struct esdb_text wanted, uint64_t end,
                        struct esdb_error *err) {
     struct es_buffer names = {0};
-    int rc = end > v->seg->header.first_position ? es_view_names(v, wanted, &names, err) : 0;
+    const uint64_t first = v->seg->header.first_position;
+    if (end <= first)
+        return 0;
+    v->events = MIN(v->events, end - first); /* later damage hides no tombstone that counts */
+    int rc = es_view_list_names(v, wanted, &names, &l->unnamed, err);
+    doubt_until(l, l->unnamed.position);
     l->any |= names.len > 0;
     for (size_t at = 0; rc == 0 && at < names.len; at += 1 + names.at[at]) {
         struct esdb_text meta = {(const char *)names.at + at + 1, names.at[at]};
@@ -194,6 +207,8 @@ static int gather_sealed(void *context, const struct es_directory_stream *s) {
         return 0;
     int found =
         newest_in_places(g->db, s->places, s->place_count, s->stream_id, g->end, &tombstones, &g->tombstones->damage);
+    if (tombstones.lost_segment != 0)
+        doubt_until(g->tombstones, es_segment_begins_by(g->db, tombstones.lost_segment, g->end));
     return keep(g->tombstones, s->stream_id, found, &tombstones, g->err);
 }
 
@@ -201,7 +216,7 @@ static int gather_sealed(void *context, const struct es_directory_stream *s) {
  * appending. */
 static void tell_head(esdb *db, const struct es_tombstones *l, const struct es_horizon *vis) {
     uint64_t end;
-    if (!es_writable(db) || es_head_tombstones(db, vis->index, &end) || l->damage.code != 0 || !es_try_lock_bare(db))
+    if (!es_writable(db) || es_head_tombstones(db, vis->index, &end) || !es_try_lock_bare(db))
         return;
     if (es_head_valid(db) && es_head_appended(db) == vis->index)
         es_head_set_tombstones(db, l->any ? vis->end_position : 0);
@@ -221,8 +236,10 @@ static int gather_each(struct es_tombstones *l, esdb *db, const struct es_horizo
         rc = es_view_listed(db, vis, &names[count], &v, &l->damage);
         if (rc == 0)
             rc = gather_view(l, &v, prefix, end, &l->damage);
-        if (rc == ESDB_ECORRUPT)
+        if (rc == ESDB_ECORRUPT) {
+            doubt_until(l, es_segment_begins_by(db, names[count], end));
             rc = 0;
+        }
     }
     free(names);
     return es_pass_on(err, rc, &l->damage);
@@ -255,9 +272,9 @@ int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **o
         rc = gather_each(l, db, &vis, end, &why);
     }
     es_pass_on(err, rc, &why);
-    if (rc == 0 && l->damage.code == 0)
-        (void)es_index_is_whole(db, &l->damage);
-    if (rc == 0 && l->damage.code == 0 && end == vis.end_position)
+    if (rc == 0 && es_index_is_whole(db, &l->damage) < 0)
+        doubt_until(l, es_index_last_damage(db, end));
+    if (rc == 0 && es_tombstones_doubt(l)->code == 0 && end == vis.end_position)
         tell_head(db, l, &vis);
     if (rc < 0) {
         es_tombstones_close(l);
@@ -275,7 +292,7 @@ static bool gather_some(struct es_tombstones *l, esdb *db, const struct esdb_tex
             ((tombstones.meta_version >= 0 || tombstones.closed) && es_tombstones_set(l, streams[i], &tombstones) < 0))
             return false;
     }
-    return true;
+    return es_index_is_whole(db, NULL) == 0; /* otherwise a newer tombstone may be lost */
 }
 
 int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,
@@ -366,7 +383,8 @@ static int gather_listed(struct es_tombstones *l, esdb *db, struct esdb_text nam
 
 bool es_tombstones_try_listed(esdb *db, struct esdb_text names, uint64_t end_position, struct es_tombstones **out) {
     struct es_tombstones *l = calloc(1, sizeof *l);
-    if (!l || gather_listed(l, db, names, end_position) < 0 || l->damage.code != 0) {
+    if (!l || gather_listed(l, db, names, end_position) < 0 || es_tombstones_doubt(l)->code != 0 ||
+        es_index_is_whole(db, NULL) < 0) {
         es_tombstones_close(l);
         return false;
     }
@@ -391,8 +409,9 @@ int es_tombstones_any(struct es_view *active, bool *any, struct esdb_error *err)
     }
     struct es_buffer names = {0};
     struct esdb_error why = {0};
-    int rc = es_view_names(active, prefix, &names, &why);
-    bool found = names.len > 0;
+    struct es_unnamed unnamed = {0};
+    int rc = es_view_list_names(active, prefix, &names, &unnamed, &why);
+    bool found = names.len > 0 || unnamed.damage.code != 0;
     es_buffer_release(&names);
     if (rc == 0 && !found)
         rc = es_each_sealed_stream(db, active->seg->name, prefix, stop_at_first, &found, &why);

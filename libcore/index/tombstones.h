@@ -24,6 +24,7 @@ struct es_stream_tombstones {
     int64_t meta_version;    /* of the newest event in "$meta:STREAM", of whatever type; -1: none */
     struct esdb_text erased; /* ranges of erased versions (format/tombstone_record.h); points into the log */
     uint64_t damaged_at;     /* after ESDB_ECORRUPT: the position of an unreadable event of that stream, or 0 */
+    uint64_t lost_segment;   /* after ESDB_ECORRUPT: a segment with events of that stream that cannot be opened, or 0 */
 };
 
 /* Finds the tombstones of a stream according to the events before end_position. Returns 0; ESDB_ECORRUPT: the event that
@@ -76,16 +77,23 @@ struct es_tombstones {
     size_t count, slots; /* slots: a power of two */
     struct es_tombstones_entry *slot;
     struct es_buffer names;
-    struct es_buffer erased;  /* struct es_version_range */
-    bool any;                 /* there is an event in a "$meta:" stream, whatever its contents */
-    bool any_forgotten;       /* a permanently deleted stream is known by the hash of its name */
-    struct esdb_error damage; /* the first damaged event or index found: hidden events may be visible */
-    uint64_t doubt_end;       /* an event before this position may be hidden by a tombstone that cannot be read */
-    size_t replaced_ranges;   /* in `erased`, to which no entry refers any more */
+    struct es_buffer erased;   /* struct es_version_range */
+    bool any;                  /* there is an event in a "$meta:" stream, whatever its contents */
+    bool any_forgotten;        /* a permanently deleted stream is known by the hash of its name */
+    struct esdb_error damage;  /* the first damaged event or index found: hidden events may be visible */
+    struct es_unnamed unnamed; /* damage too, but of an event that need not be a tombstone */
+    uint64_t damaged_at; /* the position of the newest unreadable event that is known to be in a "$meta:" stream */
+    uint64_t doubt_end; /* an event before this position may be hidden by a tombstone in any part that cannot be read */
+    size_t replaced_ranges; /* in `erased`, to which no entry refers any more */
 };
 
 static inline struct esdb_text es_tombstones_name(const struct es_tombstones *l, const struct es_tombstones_entry *e) {
     return (struct esdb_text){l->names.chars + e->name_at, e->name_len};
+}
+
+/* Returns why hidden events may be visible. Its code is 0 if the search has met no damage. */
+static inline const struct esdb_error *es_tombstones_doubt(const struct es_tombstones *l) {
+    return l->damage.code != 0 ? &l->damage : &l->unnamed.damage;
 }
 
 /* Returns "$closed:HASH", the name under which a permanently deleted stream is known once its own is forgotten. */
@@ -97,7 +105,7 @@ static inline struct esdb_text es_tombstones_hashed(struct esdb_text stream, cha
 bool es_subject_hash(struct esdb_text name, uint64_t *out);
 
 /* Collects what is hidden by the events before end_position. Costs almost nothing if the store has no tombstones.
- * Damage is not an error: it is recorded in (*out)->damage. The caller closes *out. */
+ * Damage is not an error: it is recorded in *out. The caller closes *out. */
 int es_tombstones_open(esdb *db, uint64_t end_position, struct es_tombstones **out, struct esdb_error *err);
 /* The same, but only these streams are sure to be known, so that the cost does not depend on the others. NULL: all. */
 int es_tombstones_open_some(esdb *db, const struct esdb_text *streams, size_t count, uint64_t end_position,

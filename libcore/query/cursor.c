@@ -168,6 +168,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
                               .since_us = q->since_us,
                               .until_us = q->until_us,
                               .left = q->limit,
+                              .lowest_given = UINT64_MAX,
                               .step_max = q->step_max ? q->step_max : UINT64_MAX,
                               .explain = {.path = "", .key = "", .select = ""}};
     if (db->borrowers == 0)
@@ -476,7 +477,8 @@ static void warn_if_omitted(struct esdb_cursor *c, const struct fmt_event *e, ui
 static bool may_hide_unread(const struct esdb_cursor *c, const struct fmt_event *e) {
     if (!fmt_is_meta(e->stream_id))
         return false;
-    if (c->state == KEYS && c->tombstones->damage.code == 0) /* those that matter were loaded with the plan */
+    if (c->state == KEYS &&
+        es_tombstones_doubt(c->tombstones)->code == 0) /* those that matter were loaded with the plan */
         return false;
     return c->state != SCAN || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
 }
@@ -630,29 +632,19 @@ static int stop_if_stuck(struct esdb_cursor *c, struct esdb_error *err) {
         c->db->path);
 }
 
-/* Returns ESDB_END, or once ESDB_ECORRUPT if a tombstone that cannot be read may hide events that were returned. A cursor meets
- * that damage itself only if it scans as far as the tombstone. */
-static int end_or_doubt(struct esdb_cursor *c, struct esdb_error *err) {
-    const struct es_tombstones *t = c->present ? c->present : c->tombstones;
-    if (!t || t->damage.code == 0 || t->doubt_end <= c->from_position || c->explain.events == 0 || c->told_damage)
-        return ESDB_END;
-    c->told_damage = true;
-    return es_pass_on(err, ESDB_ECORRUPT, &t->damage);
-}
-
 int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
         es_cursor_enter(c, DONE);
         es_filter_warn(&c->filter);
-        return end_or_doubt(c, err);
+        return es_cursor_end_or_doubt(c, err);
     }
     c->stepped = c->late_ms = 0;
     if (rc == 0)
         rc = next_visible(c, out, err);
     c->told_damage |= rc == ESDB_ECORRUPT;
     if (rc == ESDB_END)
-        rc = end_or_doubt(c, err);
+        rc = es_cursor_end_or_doubt(c, err);
     if (rc == ESDB_ECORRUPT && !c->upcaster) /* `stored` answers for itself */
         rc = stop_if_stuck(c, err);
     else
@@ -667,13 +659,14 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     }
     if (rc != 0)
         return rc;
+    es_cursor_note_given(c, out);
     c->explain.events++;
     c->left--;
     return 0;
 }
 
 void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
-    unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES) : 0;
+    unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES | ES_READS_UNTIL_DAMAGE) : 0;
     esdb_query_init(q);
     q->flags = ESDB_ALL | ES_OMITS_SILENTLY | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
     if (c && c->parsing.len > 0)

@@ -6,6 +6,7 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/bookmark.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/query/erasure_watch.h"
@@ -72,6 +73,8 @@ struct esdb_cursor {
     uint64_t seen;           /* everything before this position was considered (forwards) */
     uint64_t damage_skipped; /* by merges, key scans and backward scans, which move on before they report it */
     uint64_t damage_place;   /* if the last call reported damage, a checksum of where it ended; otherwise 0 */
+    uint64_t lowest_given;   /* the lowest position of a returned event that a tombstone could hide */
+    bool told_doubt;         /* with ES_READS_UNTIL_DAMAGE: the notice was given */
     bool told_damage;        /* a call has returned ESDB_ECORRUPT */
     struct es_merge merge;
     const char *merge_key; /* the name of the index that the merge may use */
@@ -104,6 +107,17 @@ int es_cursor_renew(esdb_cursor *c, struct esdb_error *err);
  * cursor serves no other purpose afterwards. 0: it matches. ESDB_END: it does not. ESDB_ESELECT: the filter fails on it, which
  * leaves *err alone. After another error, the cursor must be closed. */
 int es_cursor_test(esdb_cursor *c, uint64_t position, struct esdb_error *err);
+
+/* ---- cursor_doubt.c ---- */
+
+/* Notes an event that the caller is given, by this cursor or from archives that are merged with it. */
+static inline void es_cursor_note_given(struct esdb_cursor *c, const struct esdb_event *e) {
+    if (e->position < c->lowest_given && es_is_data_stream(e->stream_id))
+        c->lowest_given = e->position;
+}
+
+/* For the end of a read: returns ESDB_END, or once ESDB_ECORRUPT if hidden events may have been given. */
+int es_cursor_end_or_doubt(struct esdb_cursor *c, struct esdb_error *err);
 
 /* ---- cursor_summary.c ---- */
 

@@ -27,6 +27,10 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
  * deliver nothing, or nothing new. */
 #define ES_OMITS_SILENTLY (1u << 28)
 
+/* For subscriptions, which stop at an error. Damage that the cursor has not reached is no error, unless it is known to be in a
+ * tombstone: a notice says that hidden events may have been delivered. */
+#define ES_READS_UNTIL_DAMAGE (1u << 27)
+
 /* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to
  * the one at which the cursor began. */
 uint64_t es_cursor_checked(const esdb_cursor *c);

@@ -108,7 +108,9 @@ void esdb_lookup_close(esdb_lookup *l) {
 }
 
 bool esdb_lookup_is_whole(const esdb_lookup *l, struct esdb_error *err) {
-    return es_pass_on(err, l->damage.code, &l->damage) == 0;
+    const bool shows_hidden = l->flags & ES_WITH_HIDDEN; /* then a lost tombstone does not matter */
+    const struct esdb_error *damage = l->damage.code || shows_hidden ? &l->damage : &l->tombstones->unnamed.damage;
+    return es_pass_on(err, damage->code, damage) == 0;
 }
 
 /* ---- keeping events ---- */

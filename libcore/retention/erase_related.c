@@ -34,7 +34,7 @@ struct target {
 };
 
 static int load_names(struct walk *w) {
-    int rc = es_stream_names(w->db, (struct esdb_text){"", 0}, &w->names, &w->name_count, w->err);
+    int rc = es_readable_stream_names(w->db, (struct esdb_text){"", 0}, &w->names, &w->name_count, w->err);
     if (rc < 0)
         return rc;
     w->hashes = calloc(w->name_count + 1, sizeof *w->hashes);

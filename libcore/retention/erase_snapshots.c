@@ -83,7 +83,7 @@ static int check_streams(struct survey *s, const struct esdb_query *q) {
     int rc = es_stream_filter_init(&scope, q, s->err);
     if (rc < 0)
         return rc;
-    rc = es_stream_names(s->db, FMT_TEXT(FMT_SNAPSHOT_PREFIX), &names, &count, s->err);
+    rc = es_readable_stream_names(s->db, FMT_TEXT(FMT_SNAPSHOT_PREFIX), &names, &count, s->err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct esdb_text stream = fmt_name_after(names[i], FMT_SNAPSHOT_PREFIX);
         if (es_stream_filter_wants(&scope, stream))

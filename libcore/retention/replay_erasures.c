@@ -195,7 +195,7 @@ static int close_stream(struct taking *t, struct esdb_text stream) {
 }
 
 static int load_names(struct taking *t) {
-    const int rc = es_stream_names(t->to, FMT_TEXT(""), &t->names, &t->name_count, t->err);
+    const int rc = es_readable_stream_names(t->to, FMT_TEXT(""), &t->names, &t->name_count, t->err);
     for (size_t i = 0; rc == 0 && i < t->name_count; i++) {
         if (fmt_is_system(t->names[i]))
             continue;
@@ -375,7 +375,7 @@ int es_erasures_warn_of_imports(esdb *from, esdb *to, struct esdb_error *err) {
     struct es_buffer imports = {0};
     struct esdb_text *names = NULL;
     size_t count = 0;
-    int rc = es_stream_names(from, FMT_TEXT(FMT_IMPORT_PREFIX), &names, &count, err);
+    int rc = es_readable_stream_names(from, FMT_TEXT(FMT_IMPORT_PREFIX), &names, &count, err);
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = add_if_ahead(&t, names[i], &imports);
     if (rc == 0 && imports.len > 0)

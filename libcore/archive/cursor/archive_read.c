@@ -240,6 +240,10 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
     }
     if (rc == 0)
         count_event(c, out->position);
+    if (rc == 0 && c->stored)
+        es_cursor_note_given(c->stored, out);
+    if (rc == ESDB_END && c->stored)
+        rc = es_cursor_end_or_doubt(c->stored, err);
     return rc == ESDB_END && c->stored ? end_merge(c, err) : rc;
 }
 

@@ -131,7 +131,7 @@ int es_archive_policies_load(esdb *db, struct es_archive_policies *out, struct e
     struct esdb_text *streams = NULL;
     size_t count = 0;
     *out = (struct es_archive_policies){0};
-    int rc = es_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &count, err);
+    int rc = es_readable_stream_names(db, FMT_TEXT(FMT_POLICY_PREFIX), &streams, &count, err);
     if (rc == 0)
         rc = load(db, streams, count, out, err);
     free(streams);
