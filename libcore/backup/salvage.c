@@ -161,7 +161,7 @@ static int note_indexed(struct salvage *s) {
     int rc = 0;
     bool may_be_unindexed = v.segment == UNKNOWN || s->from->settings.replicated;
     if ((may_be_unindexed && es_horizon(s->from, &v, NULL) < 0) ||
-        es_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
+        es_readable_stream_names(s->from, (struct esdb_text){"", 0}, &names, &count, NULL) < 0)
         return 0;
     if (es_view_open(s->from, v.segment, v.end_position, &active, NULL) < 0)
         count = 0;
@@ -493,14 +493,31 @@ static int place_all(struct salvage *s) {
     return rc;
 }
 
-/* Returns whether a lost event may have been a tombstone: it was in such a stream, or its stream is unknown. */
-static bool may_lack_tombstone(const struct salvage *s) {
+/* Records that take back what an older one says. If one is lost, the older one counts again. */
+static const struct revival {
+    const char *prefix; /* of their streams */
+    const char *note;
+} revivals[] = {
+    {FMT_META_PREFIX,
+     "a lost event may have recorded an erasure, a deletion or a truncation, so erased or deleted events "
+     "may be back; check, and repeat any such operation"},
+    {FMT_POLICY_PREFIX, "a lost event may have changed a retention policy, so an older one may apply again; check the "
+                        "policies with esdb-stream set before the next scavenge"},
+    {FMT_SUB_PREFIX, "a lost event may have created or changed a subscription, so a scavenge may remove events that it "
+                     "needs; check with esdb-sub list before the next scavenge"},
+    {FMT_TOKENS_STREAM,
+     "a lost event may have revoked a token or removed a trusted key, so these may be accepted again; "
+     "check with esdb-token revocations and esdb-token trust before you serve the store"},
+};
+
+/* Returns whether a lost event was in a stream whose name has the prefix, or its stream is unknown. */
+static bool may_have_lost(const struct salvage *s, const char *prefix) {
     for (size_t i = 0; i < COUNT(s->losses, struct loss); i++)
         if (ITEMS(s->losses, struct loss)[i].unused > 0)
             return true;
     for (size_t i = 0; i < COUNT(s->needs, struct versions); i++) {
         const struct versions *v = &ITEMS(s->needs, struct versions)[i];
-        if (v->from < v->before && fmt_is_meta(name_of(s, v->stream)))
+        if (v->from < v->before && fmt_text_begins(name_of(s, v->stream), prefix))
             return true;
     }
     return false;
@@ -533,12 +550,11 @@ static int report(const struct salvage *s, bool end_is_lost, const struct esdb_v
         snprintf(f.text, sizeof f.text, "the end of the log is damaged; an unknown number of events may be lost");
         rc = o->finding(o->context, &f);
     }
-    if (rc == 0 && (end_is_lost || may_lack_tombstone(s))) {
+    for (size_t i = 0; rc == 0 && i < sizeof revivals / sizeof *revivals; i++) {
         struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
-        snprintf(f.text, sizeof f.text,
-                 "a lost event may have recorded an erasure, a deletion or a truncation, so erased or deleted events "
-                 "may be back; check, and repeat any such operation");
-        rc = o->finding(o->context, &f);
+        snprintf(f.text, sizeof f.text, "%s", revivals[i].note);
+        if (end_is_lost || may_have_lost(s, revivals[i].prefix))
+            rc = o->finding(o->context, &f);
     }
     return rc;
 }
