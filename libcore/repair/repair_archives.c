@@ -3,8 +3,10 @@
  *
  * Archives are compared by their versions, because an erasure can change a key. Events that were erased since the backup
  * are left out before anything is written to the store. */
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "format/bytes.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_links.h"
@@ -20,6 +22,7 @@ struct copying {
     const struct es_archive_rules *rules;
     const struct es_archive_entry *entry;
     struct es_archive_manifest old;
+    bool is_own;                   /* `old` is of this store and history */
     struct es_archive_draft draft; /* of the events that stay */
     struct es_buffer left_out;     /* struct es_version_range, each of one version */
 };
@@ -86,6 +89,37 @@ static int examine(esdb_archive *own, const char *key, struct esdb_error *err) {
     return rc;
 }
 
+/* No checksum covers the owner in a manifest. But two stores or histories do not agree in all of this by chance. */
+static bool has_same_events(const struct es_archive_manifest *a, const struct es_archive_manifest *b) {
+    return a->count == b->count && a->size == b->size && a->first_position == b->first_position &&
+           a->last_position == b->last_position && a->first_epoch_us == b->first_epoch_us &&
+           a->last_epoch_us == b->last_epoch_us;
+}
+
+/* Returns whether the file names another owner, but is damaged: it fails its checksums, or has the events of the store's own archive. */
+static bool has_doubtful_owner(const struct copying *c, esdb_archive *own, const char *key) {
+    struct es_archive_manifest m = {0};
+    const int rc = es_archive_load(own, key, NULL, NULL, &m, NULL);
+    const bool names_owner = !fmt_all_zero(m.store_id, sizeof m.store_id);
+    const bool is_doubtful = rc == 0 ? c->is_own && has_same_events(&m, &c->draft.manifest)
+                                     : rc == ESDB_ECORRUPT && names_owner && !es_archive_is_of(own->db, &m);
+    es_archive_manifest_release(&m);
+    return is_doubtful;
+}
+
+/* The new name is no key, so the file is no longer an archive. */
+static int set_aside(esdb_archive *own, const char *key, struct esdb_error *err) {
+    char name[FMT_ARCHIVE_KEY_ROOM + sizeof ".replaced-18446744073709551615"];
+    snprintf(name, sizeof name, "%s.replaced-%" PRIu64, key, es_clock_us());
+    const int rc = es_renameat(own->dir, key, name);
+    if (rc < 0)
+        return es_fail(err, rc, "%s/%s", own->where, key);
+    es_notice("%s/%s: keeps a damaged archive that names another store or history; erasures do not reach this file, so "
+              "delete it when you no longer need it",
+              own->where, name);
+    return 0;
+}
+
 /* Replaces only what is damaged. */
 static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error *err) {
     const struct es_archive_manifest *m = &c->draft.manifest;
@@ -93,6 +127,12 @@ static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error 
     char key[FMT_ARCHIVE_KEY_ROOM];
     fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
     int rc = m->count > 0 ? examine(own, key, &why) : ESDB_ENOTFOUND;
+    if ((rc == ESDB_EHISTORY || rc == ESDB_ECORRUPT) && has_doubtful_owner(c, own, key)) {
+        const int moved = set_aside(own, key, err);
+        if (moved < 0)
+            return moved;
+        rc = ESDB_ENOTFOUND;
+    }
     if (rc == ESDB_ENOTFOUND || rc == ESDB_ECORRUPT)
         rc = c->left_out.len > 0 ? save_draft(c, own, err) : save_file(c, own, fd, err);
     if (rc == 0 && strcmp(key, c->entry->key) != 0 && examine(own, c->entry->key, NULL) == ESDB_ECORRUPT)
@@ -120,7 +160,8 @@ static int copy_archive(const struct es_archive_rules *rules, esdb_archive *own,
         es_fail(err, rc, "the backup's copy is damaged, too");
     if (rc == 0)
         rc = es_archive_decide_owner(own->db, &c.old, &owner, err);
-    if (rc == 0 && owner != ES_ARCHIVE_OWN && !(may_span_fork && is_usable_across_fork(&c)))
+    c.is_own = rc == 0 && owner == ES_ARCHIVE_OWN;
+    if (rc == 0 && !c.is_own && !(may_span_fork && is_usable_across_fork(&c)))
         rc = es_fail(err, ESDB_EHISTORY, "the backup's copy belongs to another history");
     if (rc == 0)
         rc = save(&c, own, fd, err);
