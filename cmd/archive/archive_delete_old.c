@@ -21,7 +21,8 @@ struct run {
     const struct cmd_archive_request *r;
     uint64_t before_us;
     int status;
-    bool has_found; /* archives of the streams, of any age */
+    bool has_found;    /* archives of the streams, of any age */
+    bool has_used_own; /* one of the locations was the store's own folder */
 };
 
 static void report_unread(void *status, const char *key, const struct esdb_error *why) {
@@ -116,8 +117,10 @@ static void expire_in(struct run *run, const char *directory, bool is_needed, st
                             .on_unread = report_unread,
                             .context = &run->status};
     int rc = open_location(run, directory, is_needed ? ES_ARCHIVE_LONG_WAIT_MS : 0, &x->location, &err);
-    if (rc == 0)
+    if (rc == 0) {
+        run->has_used_own |= es_archive_is_in_store(x->location);
         rc = expire(run, x, &err);
+    }
     esdb_archive_close(x->location);
     x->location = NULL;
     if (rc < 0 && is_needed)
@@ -151,11 +154,10 @@ static void ignore_unread(void *context, const char *key, const struct esdb_erro
     (void)context, (void)key, (void)why;
 }
 
-static bool has_due(const struct run *run, esdb_archive *all, struct es_archive_member *m) {
-    struct es_expiry x = {.location = es_archive_member_open(all, m),
-                          .before_us = run->before_us,
-                          .may_be_empty = true,
-                          .on_unread = ignore_unread};
+/* `location` may be NULL. */
+static bool has_due(const struct run *run, esdb_archive *location) {
+    struct es_expiry x = {
+        .location = location, .before_us = run->before_us, .may_be_empty = true, .on_unread = ignore_unread};
     const bool is_due = x.location && es_expiry_plan(&x, &run->r->q, NULL) == 0 && x.old.len > 0;
     es_expiry_release(&x);
     return is_due;
@@ -164,11 +166,11 @@ static bool has_due(const struct run *run, esdb_archive *all, struct es_archive_
 /* The configuration says where archives are written; it is no order to delete there. Other locations may be kept on purpose. */
 static void tell_of_spared(const struct run *run, esdb_archive *all, struct es_archive_member *m) {
     const struct es_location *l = m->location;
-    if (l->kind == ES_LOCATION_CONFIGURED && has_due(run, all, m))
+    if (l->kind == ES_LOCATION_CONFIGURED && has_due(run, es_archive_member_open(all, m)))
         es_warn(ES_WARN_MISSING_ARCHIVES,
                 "the configured directory keeps its old archives; to delete them, add --archive=%s",
                 ES_SHELL_WORD(l->where));
-    else if (l->kind == ES_LOCATION_FORMER && es_is_watched() && has_due(run, all, m))
+    else if (l->kind == ES_LOCATION_FORMER && es_is_watched() && has_due(run, es_archive_member_open(all, m)))
         es_hint("a directory that no policy names keeps its old archives; to delete them, add --archive=%s",
                 ES_SHELL_WORD(l->where));
     else if (l->kind == ES_LOCATION_COMMAND || (l->kind > ES_LOCATION_POLICY && m->failure.code != 0))
@@ -207,6 +209,25 @@ static void expire_everywhere(struct run *run, esdb_archive *all) {
     report_missing(run, all);
 }
 
+/* ---- a location that the user has named ---- */
+
+/* A restore puts the archives of all locations into the store's own folder, where a job that names one would never find them.
+ * In other stores, they may be kept there on purpose. */
+static void tell_of_own_folder(const struct run *run) {
+    const char *const advice = "to delete them, run this command without --archive first";
+    const bool is_restored = run->db->settings.restored;
+    esdb_archive *own = NULL;
+    if (!(is_restored || es_is_watched()) || esdb_archive_open(run->db, NULL, ESDB_READ, &own, NULL) < 0)
+        return;
+    const bool is_due = has_due(run, own);
+    esdb_archive_close(own);
+    if (is_due && is_restored)
+        es_warn(ES_WARN_MISSING_ARCHIVES, "the store was restored, and its own directory keeps its old archives; %s",
+                advice);
+    else if (is_due)
+        es_hint("the store's own directory keeps its old archives; %s", advice);
+}
+
 int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
     struct run run = {.db = db, .r = r};
     struct esdb_error err = {0};
@@ -225,6 +246,8 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
         struct es_expiry x;
         expire_in(&run, r->archive, true, &x);
         finish(&run, all ? all->where : r->archive, &x);
+        if (r->archive && !run.has_used_own)
+            tell_of_own_folder(&run);
     }
     esdb_archive_close(all);
     return run.status;
