@@ -16,6 +16,7 @@
 #include "libcore/os/memory_budget.h"
 
 #define MANY_LOOK_UPS 128u
+#define ENTRIES_AT_ONCE 64u
 
 int es_view_open(esdb *db, uint64_t segment, uint64_t end_position, struct es_view *out, struct esdb_error *err) {
     struct es_view v = {.db = db, .end_position = end_position, .events = UINT64_MAX};
@@ -313,7 +314,8 @@ int es_view_few_keys(struct es_view *v, uint64_t hash, uint64_t most, struct es_
 
 static int add_name(struct es_buffer *out, struct esdb_text name, struct esdb_text prefix) {
     unsigned char len = (unsigned char)name.len;
-    if (name.len < prefix.len || memcmp(name.at, prefix.at, prefix.len) != 0)
+    if (prefix.len > 0 &&
+        (name.len < prefix.len || name.at[0] != prefix.at[0] || memcmp(name.at, prefix.at, prefix.len) != 0))
         return 0;
     int rc = es_buffer_add(out, &len, 1);
     return rc == 0 ? es_buffer_add(out, name.at, name.len) : rc;
@@ -369,16 +371,19 @@ static int names_after_damage(struct es_view *v, uint32_t from, struct esdb_text
 /* Takes the name of each stream from its first event in the segment. */
 static int names_in_live(struct es_view *v, struct esdb_text prefix, struct es_buffer *out,
                          struct es_unnamed *unnamed) {
+    struct fmt_live_entry entries[ENTRIES_AT_ONCE];
     int rc = v->events > 0 ? es_segment_map(v->db, v->seg, NULL) : 0; /* a mapping takes at least 64 MiB of addresses */
     es_live_expect(v->db, v->events);
     for (uint32_t i = 0; rc == 0 && i < v->events; i++) {
-        struct fmt_live_entry entry;
+        const struct fmt_live_entry *entry = &entries[i % ENTRIES_AT_ONCE];
         struct esdb_text name;
-        if (!es_live_entry(v->db, i, &entry))
+        if (entry == entries && !es_live_copy_entries(v->db, i, (uint32_t)MIN(ENTRIES_AT_ONCE, v->events - i), entries))
             return ESDB_ECORRUPT;
-        if (entry.nth > 0)
+        if (entry->check != fmt_live_entry_check(entry, i))
+            return ESDB_ECORRUPT;
+        if (entry->nth > 0)
             continue;
-        if (!read_name(v, &entry, &name))
+        if (!read_name(v, entry, &name))
             return names_after_damage(v, i, prefix, out, unnamed);
         rc = add_name(out, name, prefix);
     }
