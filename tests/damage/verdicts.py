@@ -8,7 +8,7 @@ FAILURES = (SILENTLY_WRONG, MADE_WORSE, CRASHED)
 
 ERROR_STATUSES = (1, 2, 5, 6)  # the others are answers, such as "no such stream" or "denied"
 INCOMPLETE = 9
-REPORTS_DAMAGE = re.compile(r"damage|checksum|is missing|corrupt|cut short|truncated|unreadable|quarantine|lost|torn|poison")
+REPORTS_DAMAGE = re.compile(r"damage|checksum|is missing|missing-archives|corrupt|cut short|truncated|unreadable|quarantine|lost|torn|poison")
 VARYING = re.compile(r'"(\w*(_us|_ms|_seconds)|time|age|pid|event_id|checksum)":("[^"]*"|[\d.]+)')
 # Findings about derived files, and the system records that a scavenge would remove.
 INCIDENTAL = re.compile(r'(?m)^(derived: |note: |{"stream_id":"\$.*"from").*\n')

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2016 # $ in names of system streams
+# shellcheck disable=SC2016,SC2154 # $ in names of system streams; run_split sets $stderr
 # A deletion, subscription or policy that cannot be read is not taken for absent.
 load ../lib/load
 load ../lib/http
