@@ -82,7 +82,10 @@ static int take_tombstone(struct es_ledger *l, const struct es_slot *s, struct e
         return rc;
     struct es_ledger_stream *subject = es_ledger_find(l, hash);
     struct es_decision **list = is_forgotten ? &subject->forgotten : &subject->newest;
-    return add_decision(l, &s->event, &t, list);
+    rc = add_decision(l, &s->event, &t, list);
+    const bool closes_name =
+        rc == 0 && subject->forgotten && subject->name.at; /* es_tombstones_take() ignores hashes */
+    return closes_name ? es_tombstones_forget(l->tombstones, subject->name) : rc;
 }
 
 int es_ledger_take(struct es_ledger *l, const struct es_slot *s, struct esdb_error *err) {
@@ -128,7 +131,13 @@ static struct es_decision *find_deletion(const struct es_ledger_stream *s, uint6
     return oldest;
 }
 
-/* The newest tombstone says whether an event is hidden (FORMAT.md, L1), and the older ones since when. */
+/* Returns the permanent deletion. A node that was away may have only older tombstones, besides the record of the name's hash. */
+static struct es_decision *find_closing(const struct es_ledger_stream *s, const struct es_slot *slot) {
+    const bool has_tombstone = s->newest->state.kind == FMT_TOMBSTONE_CLOSED;
+    return has_tombstone && (slot->is_present || !s->forgotten) ? s->newest : s->forgotten;
+}
+
+/* The table of tombstones says whether an event is hidden, as it does for readers, and the decisions say since when. */
 struct es_decision *es_ledger_cover(const struct es_ledger *l, const struct es_slot *slot, bool *is_final) {
     assert(slot->has_entry);
     const uint64_t version = slot->entry.version;
@@ -138,17 +147,17 @@ struct es_decision *es_ledger_cover(const struct es_ledger *l, const struct es_s
     struct es_ledger_stream *s = es_ledger_find(l, slot->entry.stream);
     if (!s)
         return NULL;
-    if (s->forgotten && (!s->newest || !slot->is_present))
-        return s->forgotten;
     if (!s->newest)
-        return NULL;
+        return s->forgotten;
 
+    struct es_stream_tombstones now;
     assert(l->tombstones);
-    if (s->newest->state.kind == FMT_TOMBSTONE_CLOSED)
-        return s->newest;
+    es_tombstones_find(l->tombstones, s->name, &now);
+    if (now.closed)
+        return find_closing(s, slot);
     if (es_tombstones_erased(l->tombstones, s->name, version))
         return find_erasure(s, version);
-    if (version < s->newest->state.truncated_before)
+    if (version < now.truncated_before)
         return find_truncation(s, version);
     *is_final = false;
     return find_deletion(s, version);
