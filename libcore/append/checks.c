@@ -95,6 +95,30 @@ static int current_version(struct es_view *active, struct esdb_text name, struct
     return any_tombstones && !fmt_is_system(name) ? apply_tombstones(active, name, s, err) : 0;
 }
 
+/* Reduces the name of a system stream to that of the user's stream with which compaction removes it. False: there is none. */
+static bool find_owner(struct esdb_text *name) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(*name);
+    if (!row || row->owner != FMT_OWNER_STREAM)
+        return false;
+    if (fmt_name_has_prefix(*name, FMT_POLICY_PREFIX) &&
+        fmt_has_wildcards(*name)) /* it also applies to other streams */
+        return false;
+    *name = fmt_system_stream_owner(row, *name);
+    return !fmt_is_system(*name) || find_owner(name);
+}
+
+/* In a cluster, the records about a permanently deleted stream are closed with it. A leader that has removed them would count their
+ * versions from 0 again, and a node that still has them would get a version twice. */
+static int close_with_owner(struct es_view *active, struct esdb_text name, struct es_batch_stream *s,
+                            struct esdb_error *err) {
+    struct es_stream_tombstones tombstones;
+    if (!active->db->settings.replicated || s->events == 0 || !find_owner(&name))
+        return 0;
+    const int rc = es_tombstones_in_view(active, name, active->end_position, &tombstones, err);
+    s->is_closed = rc == 0 && tombstones.closed;
+    return rc;
+}
+
 /* Finds whether schemas are enforced. Then user events must expect the version of the schemas with which they were
  * checked: store/store_append.c. */
 static int is_enforced(struct es_view *active, bool *out, struct esdb_error *err) {
@@ -186,6 +210,8 @@ static int number_streams(esdb *db, esdb_batch *b, const struct fmt_mark *indexe
             es_version_cache_expect(db, es_batch_stream_at(b, i + AHEAD)->hash);
         rc = current_version(&active, es_batch_name(b, s), s, any_tombstones, err);
         s->next = (uint64_t)(s->current + 1);
+        if (rc == 0 && any_tombstones)
+            rc = close_with_owner(&active, es_batch_name(b, s), s, err);
         if (rc == 0 && !has_parts)
             rc = check_stream(b, s, err);
         if (rc < 0)

@@ -1,5 +1,6 @@
 #include "libcore/subscription/system_events.h"
 
+#include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/files/handle.h"
 #include "libcore/store/store.h"
@@ -26,9 +27,11 @@ int es_append_record(esdb *db, struct esdb_text stream, struct esdb_text type, s
     es_put_end(data);
     const struct esdb_new_event e = {
         .stream_id = stream, .event_type = type, .data = es_buffer_text(data), .system = true};
-    int rc = data->failed ? es_fail(err, -ENOMEM, "%s", db->path) : es_append_one(db, &e, flags, err);
+    struct esdb_error why = {0};
+    int rc = data->failed ? es_fail(&why, -ENOMEM, "%s", db->path) : es_append_one(db, &e, flags, &why);
     es_buffer_release(data);
-    return rc;
+    const bool is_for_closed = rc == ESDB_ECONFLICT && fmt_begins(why.stream_id, FMT_POLICY_PREFIX);
+    return is_for_closed ? 0 : es_pass_on(err, rc, &why);
 }
 
 int es_system_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {

@@ -18,7 +18,8 @@ int es_system_add(esdb_batch *b, struct esdb_text stream, const char *type, stru
 int es_system_add_next(esdb_batch *b, struct esdb_text stream, int64_t expected, const char *type,
                        struct es_buffer *data, struct esdb_error *err);
 
-/* Appends a record that expects nothing. Ends the object that has begun in `data`, checks it, and releases it. */
+/* Appends a record that expects nothing. Ends the object that has begun in `data`, checks it, and releases it.
+ * A cluster does not store a policy of a permanently deleted stream (append/checks.c). That is no error, since it has no effect. */
 int es_append_record(esdb *db, struct esdb_text stream, struct esdb_text type, struct es_buffer *data, unsigned flags,
                      struct esdb_error *err);
 
