@@ -13,6 +13,7 @@ struct es_replica {
     uint64_t committed;
     uint64_t compacted;    /* see es_replica_compacted */
     uint64_t saved_name;   /* see es_replica_must_save */
+    uint64_t installation; /* for which readers wait (log/installation.h); 0: none */
     uint64_t ring_first;   /* older frames are not in the ring */
     esdb_batch *prepared;  /* its frame is written next; NULL: none */
     _Atomic uint64_t cuts; /* number of truncations, for syncers: their open file may be gone */

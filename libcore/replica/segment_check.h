@@ -100,6 +100,10 @@ int es_part_begin_of(esdb *db, uint64_t segment, struct es_part_begin *out, stru
  * removed. */
 int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, size_t count, struct esdb_error *err);
 
+/* Call it after es_replica_publish(). If es_replica_adopt() has hidden frames that were visible, readers wait until they are published
+ * again, which may be after it has returned. */
+void es_replica_release_readers(struct es_replica *r);
+
 /* Like es_part_check for a merged segment that begins before `begin`, where a segment of this node ends. Replaces the part with
  * one that begins there. */
 int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const struct es_part_begin *begin,

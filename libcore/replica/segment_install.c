@@ -15,6 +15,7 @@
 #include "format/bytes.h"
 #include "libcore/files/active_segment.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/log/installation.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/shared_head.h"
@@ -168,7 +169,8 @@ static int rename_into_log(esdb *db, uint64_t segment, struct esdb_error *err) {
     return rc < 0 ? es_write_failed(db, "installing a segment", rc, err) : 0;
 }
 
-/* Renames the part over a segment that has frames. Readers see nothing of the new file until es_replica_adopt publishes it. */
+/* Renames the part over a segment that has frames. Readers see nothing of the new file until it is published, so they wait for
+ * that (log/installation.h). */
 static int replace_begun(struct es_replica *r, const struct es_fetched_part *p, struct esdb_error *err) {
     esdb *db = r->db;
     struct es_segment *seg;
@@ -185,6 +187,8 @@ static int replace_begun(struct es_replica *r, const struct es_fetched_part *p, 
         return rc;
     const struct fmt_mark start = es_mark_after(seg, 0);
     const uint64_t visible = r->committed < start.index ? r->committed : start.index;
+    if (r->installation == 0)
+        r->installation = es_installation_begin(db);
     rc = es_replica_abandon(r, &start, err);
     if (rc == 0)
         rc = rename_into_log(db, p->segment, err);
@@ -240,6 +244,13 @@ static int adopt_part(struct es_replica *r, int folder, const struct es_fetched_
     return rc;
 }
 
+void es_replica_release_readers(struct es_replica *r) {
+    if (r->installation == 0 || es_head_committed(r->db) < r->committed)
+        return;
+    es_installation_end(r->db, r->installation);
+    r->installation = 0;
+}
+
 int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, size_t count, struct esdb_error *err) {
     uint64_t decision = 0;
     int folder = es_part_folder(r->db, err);
@@ -261,6 +272,7 @@ int es_replica_adopt(struct es_replica *r, const struct es_fetched_part *parts, 
         if (rc == 0)
             rc = es_replica_save(r, err);
     }
+    es_replica_release_readers(r);
     es_close(&folder);
     if (rc == 0)
         es_part_remove_all(r->db);

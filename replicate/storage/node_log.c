@@ -531,6 +531,7 @@ int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err)
     int rc = es_replica_publish(l->replica, committed, err);
     if (rc < 0)
         return rc;
+    es_replica_release_readers(l->replica);
     bool has_membership = settle(l, committed);
     return es_replica_must_save(l->replica) || has_membership ? es_replica_save(l->replica, err) : 0;
 }
