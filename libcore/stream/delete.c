@@ -114,7 +114,8 @@ static int decide(const struct change *c, const struct state *s, struct fmt_tomb
     if (!exists && c->kind != FMT_TOMBSTONE_CLOSED)
         return refuse(c, ESDB_ENOTFOUND, "no such stream: it was deleted", err);
     if (c->kind != FMT_TOMBSTONE_TRUNCATED) {
-        out->deleted_before = (uint64_t)s->last + 1;
+        /* The append checks an expected version, which this node may not have reached yet. */
+        out->deleted_before = (uint64_t)(c->expected >= 0 ? c->expected : s->last) + 1;
         return 0;
     }
     if (s->tombstones.first_version < c->from)
