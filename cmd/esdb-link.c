@@ -6,6 +6,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/link/link_actions.h"
 #include "cmd/options/action.h"
+#include "cmd/select/consistency.h"
 #include "libcore/options/tools.h"
 
 #define DAY_MS 86400000u
@@ -90,8 +91,10 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
     if (r->timeout_ms > 0 && !r->program)
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
     esdb_query_init(&r->selection);
-    if (r->action == LINK_CREATE)
+    if (r->action == LINK_CREATE) {
+        cmd_intend_change();
         cmd_select(&r->selection, r->names + 1, r->count - 1);
+    }
     return a;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cmd/options/action.h"
+#include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/snapshot/snapshot_actions.h"
 #include "format/text/utf8.h"
@@ -105,6 +106,8 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
     if (cmd_has("version") && es_has_word(cmd_find_option("at")->actions, actions[r->action]))
         cmd_usage_error("--version can only be used with save, not with %s; use --at VERSION", actions[r->action]);
     cmd_check_action_options(actions[r->action]);
+    if (r->action == SAVE || r->action == DELETE || r->action == PRUNE)
+        cmd_intend_change();
     cmd_take_link_operand(args, 1);
     check(r, args);
     r->stream = fmt_text(args->operands[1]);

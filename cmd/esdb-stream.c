@@ -4,6 +4,7 @@
 #include "cmd/common/cmd.h"
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/base/shell_word.h"
@@ -140,6 +141,8 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)
         cmd_usage_error("--regex needs a PATTERN: the expression");
+    if (has_setting(r) || r->action == DELETE || r->action == UNDELETE || r->action == TRUNCATE)
+        cmd_intend_change();
     cmd_take_link_operand(args, 1);
     check(r, args, cmd_text("confirm"));
 }
@@ -155,7 +158,7 @@ int main(int argc, char **argv) {
         return cmd_finish(cmd_stream_partition(&r, args.operands + 1, args.count - 2, args.operands[args.count - 1]));
     if (r.action == HASH)
         return cmd_finish(cmd_stream_hash(&r, args.operands + 1, args.count - 1));
-    bool changes = has_setting(&r) || r.action == DELETE || r.action == UNDELETE || r.action == TRUNCATE;
+    const bool changes = cmd_intends_change();
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);

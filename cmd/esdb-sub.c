@@ -4,6 +4,7 @@
 
 #include "cmd/options/action.h"
 #include "cmd/options/long_running.h"
+#include "cmd/select/consistency.h"
 #include "cmd/sub/sub.h"
 #include "libcore/options/tools.h"
 
@@ -107,6 +108,7 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
     check(r, args->count - 1);
     if (r->action != CREATE)
         return;
+    cmd_intend_change();
     esdb_query_init(&r->query);
     cmd_select(&r->query, args->operands + 2, args->count - 2);
     if (r->group && r->query.partitions > 0) /* which may be those of a link */

@@ -7,7 +7,7 @@
 #define TIMEOUT_MAX_MS 3600000
 
 static struct {
-    bool consistent, has_position;
+    bool consistent, has_position, is_for_change;
     uint64_t position, timeout_ms;
 } fresh;
 
@@ -24,6 +24,14 @@ void cmd_consistency_options(void) {
     fresh.timeout_ms = cmd_milliseconds_in("timeout", 0, TIMEOUT_MAX_MS, TIMEOUT_MS, "at most 1 hour");
     if (cmd_was_given("timeout") && !fresh.consistent && !fresh.has_position)
         cmd_usage_error("--timeout requires --consistent or --wait-for");
+}
+
+void cmd_intend_change(void) {
+    fresh.is_for_change = true;
+}
+
+bool cmd_intends_change(void) {
+    return fresh.is_for_change;
 }
 
 bool cmd_wants_consistency(void) {

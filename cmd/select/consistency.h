@@ -13,6 +13,10 @@ int cmd_consistency_wait(esdb *db, bool appends);
 /* For a tool that reports how far something has come: warns unless es_own_node_up_to_date(), and returns that result. */
 int cmd_warn_if_stale(esdb *db);
 
+/* For a tool that changes the store, before it selects events: then --link takes a second look (append/second_look.h). */
+void cmd_intend_change(void);
+bool cmd_intends_change(void);
+
 bool cmd_wants_consistency(void); /* --consistent was given */
 uint64_t cmd_consistency_timeout_ms(void);
 

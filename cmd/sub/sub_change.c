@@ -11,6 +11,7 @@
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/append/second_look.h"
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
@@ -29,6 +30,17 @@ static void say(const struct sub_request *r, const char *name, const char *done,
     if (key)
         es_put_number(b, key, position);
     cmd_print_record(b);
+}
+
+static int open_for_change(esdb *db, const struct sub_request *r, const char *name, esdb_subscription **out,
+                           struct esdb_error *err) {
+    struct es_change_look look = {.db = db};
+    int rc;
+
+    do
+        rc = esdb_subscription_open(db, fmt_text(name), 0, out, &look.why);
+    while (!r->dry_run && es_needs_second_look(&look, &rc));
+    return es_pass_on(err, rc, &look.why);
 }
 
 int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int count) {
@@ -58,7 +70,7 @@ int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int coun
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
         esdb_subscription *s = NULL;
-        int rc = esdb_subscription_open(db, fmt_text(names[i]), 0, &s, &err);
+        int rc = open_for_change(db, r, names[i], &s, &err);
 
         if (rc == 0 && (rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err)) == 0)
             say(r, names[i], "remove", NULL, 0);
@@ -92,7 +104,7 @@ int cmd_sub_ack(esdb *db, const struct sub_request *r, char **operands, int coun
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
+    int rc = open_for_change(db, r, name, &s, &err);
 
     if (rc == 0)
         rc = esdb_subscription_ack(s, position, &err);
@@ -165,7 +177,7 @@ int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int cou
     struct es_seek seek = {.epoch_us = from.epoch_us, .flags = r->force ? ESDB_FORCE : 0};
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
+    int rc = open_for_change(db, r, name, &s, &err);
 
     if (rc == 0)
         rc = cmd_find_from(db, &from, &seek.position, &err);
@@ -247,8 +259,8 @@ static bool is_named(uint64_t position, const struct positions *p) {
     return bsearch(&position, p->sorted, p->count, sizeof position, es_by_number) != NULL;
 }
 
-static bool is_listed(uint64_t position, const struct esdb_parked_entry *list, size_t n) {
-    return n > 0 && bsearch(&position, list, n, sizeof *list, es_by_number);
+static const struct esdb_parked_entry *find_listed(uint64_t position, const struct esdb_parked_entry *list, size_t n) {
+    return n > 0 ? bsearch(&position, list, n, sizeof *list, es_by_number) : NULL;
 }
 
 static struct esdb_text last_line(struct esdb_text text) {
@@ -333,7 +345,7 @@ static int find_missing(const char *name, const struct esdb_parked_entry *list, 
     int status = 0;
 
     for (size_t i = 0; i < named->count; i++)
-        if (!is_listed(named->given[i], list, n))
+        if (!find_listed(named->given[i], list, n))
             status = report_missing(name, named->given[i]);
     return status;
 }
@@ -403,7 +415,7 @@ static int decide_named(struct decisions *d, const struct esdb_parked_entry *lis
     int rc = 0, status = 0;
 
     for (size_t i = 0; rc == 0 && i < named->count; i++) {
-        bool is_known = is_listed(named->given[i], list, n);
+        bool is_known = find_listed(named->given[i], list, n) != NULL;
 
         if (!is_known && d->as == ESDB_PARKED_RETRY)
             rc = es_parked_was_released(d->db, fmt_text(d->name), named->given[i], &is_known, &d->err);
@@ -425,13 +437,36 @@ static uint64_t shown_end(void) {
     return text && cmd_parse_number(text, &end) ? end : UINT64_MAX;
 }
 
+/* Replaces *list with the events that were parked before `end`. */
+static int load_parked(esdb *db, const char *name, uint64_t end, struct esdb_parked_entry **list, size_t *n,
+                       struct esdb_error *err) {
+    esdb_subscription *s = NULL;
+    const int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
+
+    esdb_subscription_close(s);
+    free(*list);
+    *list = NULL;
+    return rc == 0 ? esdb_parked_list_before(db, fmt_text(name), end, list, n, err) : rc;
+}
+
+/* Returns whether a record will be written for each event that is meant. With --every, the list cannot tell. */
+static bool changes_all(enum esdb_parked_mark as, const struct esdb_parked_entry *list, size_t n,
+                        const struct positions *named) {
+    for (size_t i = 0; i < named->count; i++) {
+        const struct esdb_parked_entry *e = find_listed(named->given[i], list, n);
+
+        if (!e || (e->retry && as == ESDB_PARKED_RETRY))
+            return false;
+    }
+    return named->count > 0;
+}
+
 int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *action = operands[0], *name = operands[1];
     bool prints = strcmp(action, "list") == 0 || strcmp(action, "show") == 0;
     enum esdb_parked_mark as = strcmp(action, "drop") == 0 ? ESDB_PARKED_DROPPED : ESDB_PARKED_RETRY;
     struct esdb_parked_entry *list = NULL;
-    struct esdb_error err = {0};
-    esdb_subscription *s = NULL;
+    struct es_change_look look = {.db = db};
     size_t n = 0;
     int status = 0, rc;
 
@@ -442,13 +477,15 @@ int cmd_sub_parked(esdb *db, const struct sub_request *r, char **operands, int c
 
     const struct positions named = parse_positions(operands + 2, (size_t)count - 2);
 
-    rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
-    esdb_subscription_close(s);
-    if (rc == 0)
-        rc = esdb_parked_list_before(db, fmt_text(name), prints ? shown_end() : UINT64_MAX, &list, &n, &err);
-    if (rc != 0) {
+    do {
+        rc = load_parked(db, name, prints ? shown_end() : UINT64_MAX, &list, &n, &look.why);
+        if (rc == 0 && !prints && !changes_all(as, list, n, &named))
+            rc = ESDB_END;
+    } while (!prints && es_needs_second_look(&look, &rc));
+    if (rc < 0) {
         free(named.given);
-        return cmd_report(rc, &err);
+        free(list);
+        return cmd_report(rc, &look.why);
     }
     cmd_records_begin(prints ? "position,stream_id,version,event_type,event_id,epoch_us,reason,attempts" : "");
     if (prints) {

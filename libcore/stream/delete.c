@@ -8,6 +8,7 @@
 #include "format/text/utf8.h"
 #include "libcore/append/append.h"
 #include "libcore/append/roll.h"
+#include "libcore/append/second_look.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/index/link_stream.h"
@@ -94,7 +95,7 @@ static int refuse(const struct change *c, int code, const char *why, struct esdb
     return es_fail(err, code, "%.*s: %s", (int)c->stream.len, c->stream.at, why);
 }
 
-/* Determines the contents of the event. Returns 1: nothing to do. */
+/* Determines the contents of the event. Returns ESDB_END: nothing to do. */
 static int decide(const struct change *c, const struct state *s, struct fmt_tombstone *out, struct esdb_error *err) {
     bool exists = es_tombstones_exists(&s->tombstones, s->last);
     *out = (struct fmt_tombstone){c->kind, s->tombstones.deleted_before, s->tombstones.truncated_before,
@@ -130,6 +131,17 @@ static int decide(const struct change *c, const struct state *s, struct fmt_tomb
                        (int)c->stream.len, c->stream.at, (unsigned long long)c->before, (long long)s->last);
     /* Events deleted now must not return with an undeletion, but retention leaves deleted events alone. */
     return c->before <= (c->by_retention ? s->tombstones.first_version : s->tombstones.truncated_before);
+}
+
+/* Like decide(), but on a node that is behind, it replaces *s. Retention and erasures catch up once for all their changes. */
+static int decide_up_to_date(const struct change *c, struct state *s, struct fmt_tombstone *out,
+                             struct esdb_error *err) {
+    struct es_change_look first = {.db = c->db, .is_confirmed = c->by_retention || c->kind == FMT_TOMBSTONE_ERASED};
+    int rc = decide(c, s, out, &first.why);
+    if (!es_needs_second_look(&first, &rc))
+        return es_pass_on(err, rc, &first.why);
+    rc = look(c, s, err);
+    return rc == 0 ? decide(c, s, out, err) : rc;
 }
 
 /* Returns whether the change depends on the stream's newest event, which is the case if exactly the events up to it are
@@ -261,7 +273,7 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
     int rc = look(c, &s, err);
     for (unsigned flags = ESDB_USE_RESERVE; rc == 0;) {
         struct esdb_error why = {0};
-        if ((rc = decide(c, &s, &l, err)) != 0)
+        if ((rc = decide_up_to_date(c, &s, &l, err)) != 0)
             break;
         esdb_batch_clear(b);
         if ((rc = add(c, &s, &l, b, err)) < 0)

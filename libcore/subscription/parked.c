@@ -8,6 +8,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/append/second_look.h"
 #include "libcore/base/number.h"
 #include "libcore/base/warning.h"
 #include "libcore/index/copy_source.h"
@@ -497,21 +498,32 @@ int es_parked_find(esdb *db, struct esdb_text name, uint64_t position, struct es
     return rc;
 }
 
-static int try_outcome(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark outcome, esdb_batch *b,
-                       struct esdb_error *err) {
+/* Checks that the event can get this outcome, and finds the version of the newest record. ESDB_END: it has it already. */
+static int check_outcome(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark outcome,
+                         int64_t *last, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     const struct esdb_text stream = stream_of(name, room);
     struct esdb_parked_entry entry = {0};
-    struct esdb_receipt receipt;
-    int64_t last;
-    int rc = es_stream_version_before(db, stream, UINT64_MAX, &last, err); /* first, so that later records conflict */
+    int rc = es_stream_version_before(db, stream, UINT64_MAX, last, err); /* first, so that later records conflict */
     if (rc == 0)
         rc = es_parked_find(db, name, position, &entry, err);
-    if (rc < 0 || (rc == 0 && outcome == ESDB_PARKED_RETRY && entry.retry))
-        return rc;
     if (rc == ESDB_END)
         return es_fail(err, ESDB_ENOTFOUND, "%.*s: no parked event at position %llu", (int)name.len, name.at,
                        (unsigned long long)position);
+    return rc == 0 && outcome == ESDB_PARKED_RETRY && entry.retry ? ESDB_END : rc;
+}
+
+static int try_outcome(esdb *db, struct esdb_text name, uint64_t position, enum esdb_parked_mark outcome, esdb_batch *b,
+                       struct esdb_error *err) {
+    struct es_change_look look = {.db = db};
+    struct esdb_receipt receipt;
+    int64_t last;
+    int rc;
+    do
+        rc = check_outcome(db, name, position, outcome, &last, &look.why);
+    while (es_needs_second_look(&look, &rc));
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : es_pass_on(err, rc, &look.why);
     esdb_batch_clear(b);
     rc = add_outcome(b, name, last, outcome, position, err);
     return rc < 0 ? rc : es_system_append(db, b, 0, &receipt, err);

@@ -9,6 +9,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/append/second_look.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/index/replaced_files.h"
@@ -414,7 +415,8 @@ int esdb_subscription_drop(esdb_subscription *s, uint64_t position, const uint64
 
 /* ---- by any process ---- */
 
-int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_error *err) {
+/* ESDB_END: it is there already. */
+static int try_ack(esdb_subscription *s, uint64_t position, struct esdb_error *err) {
     uint64_t end;
     int rc = esdb_end_position(s->db, &end, err);
     if (rc == 0)
@@ -428,12 +430,23 @@ int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_e
                        (unsigned long long)position, (unsigned long long)end);
     struct esdb_subscription_info now;
     rc = esdb_subscription_info(s, &now, err);
-    if (rc < 0 || position + 1 == now.position)
+    if (rc < 0)
         return rc;
+    if (position + 1 == now.position)
+        return ESDB_END;
     if (position + 1 < now.position)
         return es_fail(err, ESDB_ECONFLICT, "%s: already at %llu; use seek to move it back", s->name,
                        (unsigned long long)now.position);
     return es_sub_carry_out(s, &(struct es_sub_change){.kind = ES_SUB_ACKED, .position = position + 1}, err);
+}
+
+int esdb_subscription_ack(esdb_subscription *s, uint64_t position, struct esdb_error *err) {
+    struct es_change_look look = {.db = s->db};
+    int rc;
+    do
+        rc = try_ack(s, position, &look.why);
+    while (es_needs_second_look(&look, &rc));
+    return rc == ESDB_END ? 0 : es_pass_on(err, rc, &look.why);
 }
 
 /* Holds it temporarily. If a lease of another node seems to have expired, waits until that is certain. */
@@ -626,7 +639,12 @@ int es_sub_create(esdb *db, struct esdb_text name, const struct esdb_query *q, c
 int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_query *q, uint64_t start,
                              uint32_t parts, bool group, esdb_subscription **out, struct esdb_error *err) {
     struct es_sub_record record = {.start = start, .parts = parts, .group = group, .owner = ES_SUB_OWNER_CONSUMER};
-    return es_sub_create(db, name, q, &record, out, err);
+    struct es_change_look look = {.db = db};
+    int rc;
+    do
+        rc = es_sub_create(db, name, q, &record, out, &look.why);
+    while (es_needs_second_look(&look, &rc));
+    return es_pass_on(err, rc, &look.why);
 }
 
 int es_sub_create_projection(esdb *db, struct esdb_text name, const struct esdb_query *q, esdb_subscription **out,
