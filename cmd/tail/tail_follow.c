@@ -11,6 +11,7 @@
 #include "cmd/tail/tail.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/interest.h"
 
 #define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
 #define BOOKMARK_BYTES (1u << 20) /* of events between two bookmarks, roughly; the client keeps them in memory */
@@ -172,7 +173,7 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
         if (cmd_stopped || is_in_doubt())
             return false;
         cmd_tail_watch_node(db, true, &timeout_ms);
-        rc = esdb_cursor_wait(cursor, timeout_ms, err);
+        rc = es_cursor_wait_for_own(cursor, timeout_ms, err);
         wait_for_memory(db, cursor);
     } while (rc == ESDB_END);
     if (rc < 0 && rc != ESDB_ENOTFOUND) /* waiting skips no damage, so it would only fail again */

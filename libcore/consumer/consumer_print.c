@@ -1,6 +1,7 @@
 /* consumer_print.c: the loop for events that are processed once printed. The checkpoint advances after the lines before it
  * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. */
 #include "libcore/consumer/consumer.h"
+#include "libcore/consumer/consumer_wait.h"
 #include "libcore/consumer/rereader.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/query/cursor.h"
@@ -129,7 +130,7 @@ static int idle(struct printing *s) {
     /* With a queue, only the scout follows the log. */
     if (es_consumer_cursor(c) != c->cursor && (rc = es_cursor_renew(c->cursor, &c->err)) != 0)
         return rc;
-    if ((rc = esdb_cursor_wait(es_consumer_cursor(c), timeout_ms, &c->err)) != 0)
+    if ((rc = es_consumer_wait_for_events(c, timeout_ms)) != 0)
         return rc;
     es_consumer_more(c);
     /* The wake-up may come from a process that takes it over. */

@@ -4,6 +4,7 @@
 
 #include "libcore/base/wait.h"
 #include "libcore/files/active_segment.h"
+#include "libcore/log/channels.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/moved.h"
 #include "libcore/log/recover.h"
@@ -27,7 +28,17 @@ static struct fmt_mark synced_mark(const esdb *db, const struct fmt_mark *append
                              .checksum = s->prev_checksum};
 }
 
-int es_lead(esdb *db, uint32_t *round, struct esdb_error *err) {
+/* The frames that a sync has made visible, as offsets in the active segment. All zero: none. */
+struct shown {
+    uint64_t from, to;
+};
+
+static void notify(esdb *db, struct shown frames) {
+    if (frames.to != 0)
+        es_channels_notify(db, frames.from, frames.to);
+}
+
+static int lead(esdb *db, uint32_t *round, struct shown *frames, struct esdb_error *err) {
     assert(db->holds_sync);
     struct fmt_mark to;
     uint64_t in_progress = 0;
@@ -47,9 +58,9 @@ int es_lead(esdb *db, uint32_t *round, struct esdb_error *err) {
         rc = es_check_active(db, err);
     if (rc < 0)
         return rc;
+    const struct fmt_mark from = synced_mark(db, &to);
     if (!es_word_get(&db->head->in_progress, &in_progress) ||
-        in_progress) { /* a leader died between its sync and publishing the result */
-        struct fmt_mark from = synced_mark(db, &to);
+        in_progress) {           /* a leader died between its sync and publishing the result */
         if (!es_may_recover(db)) /* readers never write */
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: its newest events are not known to be durable", db->path);
         rc = es_rewrite(db, &from, to.index, err);
@@ -67,6 +78,15 @@ int es_lead(esdb *db, uint32_t *round, struct esdb_error *err) {
     else
         es_publish_synced(db, &to);
     es_word_set(&db->head->in_progress, 0);
+    if (rc == 0 && !db->settings.replicated)
+        *frames = (struct shown){from.end_offset, to.end_offset};
+    return rc;
+}
+
+int es_lead(esdb *db, uint32_t *round, struct esdb_error *err) {
+    struct shown frames = {0};
+    int rc = lead(db, round, &frames, err);
+    notify(db, frames);
     return rc;
 }
 
@@ -118,9 +138,11 @@ int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *
         rc = es_try_lock_sync(db);
         if (rc == 0) {
             uint32_t round = 0;
-            rc = es_head_synced(db) >= index ? 0 : es_lead(db, &round, err);
+            struct shown frames = {0};
+            rc = es_head_synced(db) >= index ? 0 : lead(db, &round, &frames, err);
             es_unlock_sync_quietly(db);
             es_head_wake_round(db, round);
+            notify(db, frames);     /* last, so that the next sync does not wait for it */
         } else if (rc == -EAGAIN) { /* woken, timed out or interrupted: check again */
             es_futex_wait(&db->head->wake, wake, es_round_for(db, index), SLICE_MS);
             rc = 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "format/checksum.h"
+#include "libcore/log/channels.h"
 #include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
 
@@ -283,11 +284,14 @@ void es_publish_appended(esdb *db, const struct fmt_mark *m) {
 
 void es_publish_synced(esdb *db, const struct fmt_mark *m) {
     assert(db->holds_sync);
+    if (!db->settings.replicated)
+        es_channels_announce(db, m->index);
     publish(db->head->synced_mark, &db->head->synced, m);
 }
 
 void es_publish_committed(esdb *db, const struct fmt_mark *m) {
     assert(db->holds_append);
+    es_channels_announce(db, m->index);
     publish(db->head->committed_mark, &db->head->committed, m);
 }
 
@@ -312,6 +316,7 @@ void es_head_wake(esdb *db) {
         return;
     atomic_fetch_add(&db->head->wake, 1);
     es_futex_wake(&db->head->wake, INT_MAX, ES_WAKE_EVERYBODY);
+    es_channels_notify_all(db);
 }
 
 void es_head_wake_round(esdb *db, uint32_t bit) {

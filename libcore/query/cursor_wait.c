@@ -6,10 +6,13 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
+#include "libcore/query/interest.h"
 
-#define WAIT_SLICE_MS 1000 /* the longest sleep, in case a wake-up was missed */
+#define WAIT_SLICE_MS 1000 /* the longest sleep, after which commits that woke nobody are noticed */
 #define POLL_MS 50         /* without a valid head page there is no futex to wait on: interval for checking it, */
 #define WALK_MS 500        /* and for checking the log */
+
+static const struct es_interest every_commit;
 
 /* No process writes before the head page is valid. Until then only a walk over the segment finds new events, which is
  * too expensive to do often. */
@@ -21,13 +24,13 @@ static void await_head(esdb *db, int timeout_ms) {
     } while (!es_head_valid(db) && es_monotonic_ms() < until);
 }
 
-/* Sleeps for a slice, but not beyond the deadline. head: the page in which `wake` was read before the log. */
-static int sleep_slice(esdb *db, const struct fmt_head *head, uint32_t wake, uint64_t left_ms) {
+/* Sleeps for a slice, but not beyond the deadline. head: the page that `wakeup` was taken from, before the log was read. */
+static int sleep_slice(esdb *db, const struct fmt_head *head, struct es_wakeup wakeup, uint64_t left_ms) {
     bool valid = head && head == db->head && es_head_valid(db);
     uint64_t most = valid ? WAIT_SLICE_MS : WALK_MS;
     int slice = (int)(left_ms < most ? left_ms : most);
     if (valid)
-        return es_futex_wait(&db->head->wake, wake, ES_WAKE_FOLLOWERS, slice);
+        return es_futex_wait(wakeup.futex, wakeup.value, wakeup.bits, slice);
     await_head(db, slice);
     return 0;
 }
@@ -44,7 +47,7 @@ static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, str
                    c->db->path);
 }
 
-int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
+int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int timeout_ms, struct esdb_error *err) {
     if (es_select_waiting(&c->select))
         return 0;
     if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)
@@ -52,14 +55,14 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
     if (c->upcaster) /* events that were read ahead need no waiting */
         return esdb_cursor_position(c) != esdb_cursor_position(c->stored)
                    ? 0
-                   : esdb_cursor_wait(c->stored, timeout_ms, err);
+                   : es_cursor_wait_for(c->stored, interest, timeout_ms, err);
     if (c->state != SCAN || c->removals.is_pending)
         return 0;
     uint64_t deadline = timeout_ms < 0 ? UINT64_MAX : es_monotonic_ms() + (uint64_t)timeout_ms;
     for (;;) {
         struct es_horizon v;
         const struct fmt_head *head = c->db->head;
-        uint32_t wake = head ? head->wake : 0;
+        const struct es_wakeup wakeup = es_channels_listen(c->db, timeout_ms != 0 ? interest : &every_commit);
         bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
         es_release_replaced(c->db);
         int rc = es_horizon(c->db, &v, err);
@@ -74,9 +77,18 @@ int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
                 return rc;
         }
         uint64_t now = es_monotonic_ms();
-        if (now >= deadline || sleep_slice(c->db, head, wake, deadline - now) == -EINTR)
+        if (now >= deadline || sleep_slice(c->db, head, wakeup, deadline - now) == -EINTR)
             return ESDB_END;
     }
+}
+
+int es_cursor_wait_for_own(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
+    const struct es_interest interest = es_cursor_interest(c);
+    return es_cursor_wait_for(c, &interest, timeout_ms, err);
+}
+
+int esdb_cursor_wait(esdb_cursor *c, int timeout_ms, struct esdb_error *err) {
+    return es_cursor_wait_for(c, &every_commit, timeout_ms, err);
 }
 
 int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_error *err) {
@@ -84,7 +96,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
     for (;;) {
         struct es_horizon v;
         const struct fmt_head *head = db->head;
-        uint32_t wake = head ? head->wake : 0;
+        const struct es_wakeup wakeup = es_channels_listen(db, &every_commit);
         es_release_replaced(db);
         int rc = es_horizon(db, &v, err);
         if (rc < 0 || v.end_position > position)
@@ -93,7 +105,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
         if (now >= deadline)
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
                            db->path, (unsigned long long)position, (unsigned long long)v.end_position);
-        sleep_slice(db, head, wake, deadline - now);
+        sleep_slice(db, head, wakeup, deadline - now);
         if (es_time_to_look(db)) {
             es_head_look_again(db); /* the file may have been replaced */
             if ((rc = es_check_directory(db, err)) < 0)

@@ -14,6 +14,7 @@
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/version_cache.h"
+#include "libcore/log/channels.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
@@ -603,6 +604,16 @@ int es_replica_index(struct es_replica *r, struct esdb_error *err) {
     return r->tail.rolled ? 0 : es_live_prepare(r->db, &r->tail, 0, 0, false, err);
 }
 
+/* Wakes those who wait for the frames from `first` up to *last. */
+static void wake_followers(struct es_replica *r, uint64_t first, const struct fmt_mark *last) {
+    const struct fmt_mark *from = es_replica_in_ring(r, first) ? &r->ring[first % ES_REPLICA_RING].mark : NULL;
+    es_head_wake_round(r->db, 0);
+    if (from && from->index == first && from->segment == r->db->active.name && last->segment == from->segment)
+        es_channels_notify(r->db, from->frame_offset, last->end_offset);
+    else
+        es_channels_notify_all(r->db);
+}
+
 int es_replica_publish(struct es_replica *r, uint64_t committed, struct esdb_error *err) {
     struct es_replica_frame f;
     if (committed <= r->committed)
@@ -610,9 +621,10 @@ int es_replica_publish(struct es_replica *r, uint64_t committed, struct esdb_err
     if (!es_replica_look(r, committed, &f))
         return es_fail(err, ESDB_ECORRUPT, "%s: committed frame %llu is missing", r->db->path,
                        (unsigned long long)committed);
+    const uint64_t first = es_head_committed(r->db) + 1;
     r->committed = r->state.committed = committed;
     es_publish_committed(r->db, &f.mark);
-    es_head_wake(r->db);
+    wake_followers(r, first, &f.mark);
     return 0;
 }
 

@@ -1,0 +1,42 @@
+/* channels.h: wakes only the followers that a commit may concern (format/channels.h has the layout).
+ *
+ * A channel decides when a follower reads, never what it reads, and every follower reads at least once a second. So words that are
+ * damaged, and a writer that is older or dies before it notifies, can delay an event but cannot lose it.
+ *
+ *   follower: reads its futex, sets its bits in `wanted`,  looks at the log,  sleeps unless the futex has changed
+ *   writer:   makes frames visible,  clears their bits in `wanted`,  and for those that were set, changes the futex and wakes
+ *
+ * Each has a full barrier after its first write. So the follower sees the frames, or the writer sees the bits. */
+#ifndef ES_LOG_CHANNELS_H
+#define ES_LOG_CHANNELS_H
+
+#include "format/channels.h"
+#include "libcore/files/handle.h"
+
+/* Every event that a follower wants is on one of these channels. All zero: it wakes for every commit. */
+#define ES_INTEREST_MAX 32u /* a futex tells so many apart */
+struct es_interest {
+    uint32_t count;
+    uint32_t prefix_lengths; /* as in struct fmt_channels */
+    uint16_t channels[ES_INTEREST_MAX];
+};
+
+/* The arguments of es_futex_wait(). */
+struct es_wakeup {
+    const _Atomic uint32_t *futex; /* in the head page; NULL: there is none */
+    uint32_t value, bits;
+};
+
+/* Asks to be woken; call it each time before looking at the log. Where channels cannot be used, the result is the futex that
+ * every commit wakes. */
+struct es_wakeup es_channels_listen(esdb *db, const struct es_interest *interest);
+
+/* Tells followers that the caller will notify channels of the frames up to `index`. Call it just before making those visible,
+ * with the lock that this needs. */
+void es_channels_announce(esdb *db, uint64_t index);
+
+/* Call when the frames between these offsets of the active segment have become visible. Needs no lock. */
+void es_channels_notify(esdb *db, uint64_t from, uint64_t to);
+void es_channels_notify_all(esdb *db);
+
+#endif
