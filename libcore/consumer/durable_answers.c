@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
+#include "libcore/consumer/consumer_wait.h"
 #include "libcore/consumer/progress.h"
 #include "libcore/query/cursor.h"
 #include "libcore/subscription/subscription.h"
@@ -78,6 +80,20 @@ int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms,
     if (rc == ESDB_END && t->has_stopped)
         return ES_ANSWERS_STOPPED;
     return rc == ESDB_END && es_pull_is_scanning(t) ? ESDB_PAUSED : es_pull_result(t, rc, err);
+}
+
+struct es_interest es_answers_interest(const struct es_answers *a) {
+    const struct es_consumer *c = &a->t->c;
+    char room[FMT_NAME_ROOM];
+
+    if (!c->cursor)
+        return (struct es_interest){0};
+
+    struct es_interest interest = es_consumer_interest(c);
+
+    es_interest_add_stream(&interest, fmt_name_join(room, FMT_SUB_PREFIX, es_consumer_name(c)));
+    es_interest_add_stream(&interest, fmt_name_join(room, FMT_SUB_ACKS_PREFIX, es_consumer_name(c)));
+    return interest;
 }
 
 void es_answers_warn(struct es_answers *a) {

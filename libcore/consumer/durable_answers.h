@@ -3,7 +3,7 @@
 #ifndef ES_CONSUMER_DURABLE_ANSWERS_H
 #define ES_CONSUMER_DURABLE_ANSWERS_H
 
-#include "libcore/esdb.h"
+#include "libcore/query/interest.h"
 
 struct es_answers;
 
@@ -26,6 +26,10 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms,
                     void (*tell)(void *context, const char *text), void *context, struct esdb_event *out,
                     struct esdb_error *err);
+
+/* Returns what a client that has found no event must wait for: new events, and the answers of other clients, after which the
+ * next event of a stream can be taken. */
+struct es_interest es_answers_interest(const struct es_answers *a);
 
 /* Call after the last take for a client: gives the selector's warnings and forgets them, so that the next client hears its own. */
 void es_answers_warn(struct es_answers *a);

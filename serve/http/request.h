@@ -210,6 +210,11 @@ void sv_append(struct http_request *r, esdb_batch *b, unsigned flags, int timeou
  * streams ("$meta:STREAM"), or for timeout_ms. It may also end without a reason. UINT64_MAX: only waits for the time. */
 void sv_await(struct http_request *r, struct esdb_text stream, uint64_t position, int timeout_ms, http_step *then);
 
+/* The same for an event on one of the channels of `interest`, or one that wakes every follower (format/channels.h). */
+struct es_interest;
+void sv_await_interest(struct http_request *r, const struct es_interest *interest, uint64_t position, int timeout_ms,
+                       http_step *then);
+
 /* Waits until a descriptor is readable, at most HTTP_KEEP_ALIVE_MS. */
 void sv_await_fd(struct http_request *r, int fd, http_step *then);
 

@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "libcore/log/channels.h"
 #include "libcore/store/guard.h"
 #include "serve/http/options.h"
 #include "serve/http/request.h"
@@ -138,6 +139,7 @@ struct http_exchange {
         unsigned flags;
         int fd;
         uint32_t bucket;
+        struct es_interest interest; /* in the bucket HTTP_ANY_STREAM */
         uint64_t position;
         int timeout_ms;
         struct http_worker *worker; /* NULL: any */

@@ -60,8 +60,15 @@ void sv_await(struct http_request *r, struct esdb_text stream, uint64_t position
     struct http_exchange *x = set_next(r, HTTP_AWAIT, then);
 
     x->next.bucket = stream.at ? sv_bucket(stream) : HTTP_ANY_STREAM;
+    x->next.interest = (struct es_interest){0};
     x->next.position = position;
     x->next.timeout_ms = timeout_ms;
+}
+
+void sv_await_interest(struct http_request *r, const struct es_interest *interest, uint64_t position, int timeout_ms,
+                       http_step *then) {
+    sv_await(r, fmt_text(NULL), position, timeout_ms, then);
+    sv_exchange(r)->next.interest = *interest;
 }
 
 void sv_await_fd(struct http_request *r, int fd, http_step *then) {

@@ -2,7 +2,10 @@
  *
  * One thread for each store follows the whole log and notes, for each bucket of stream names, the position after its newest
  * event. The event loop then wakes only the requests that wait in those buckets, so an append costs nothing for the
- * followers of other streams. */
+ * followers of other streams.
+ *
+ * Requests that follow types, patterns or several streams wait in the last bucket, which every event marks. For them the thread
+ * notes the same of each channel, and the event loop leaves them asleep unless one of their channels has news. */
 #include <assert.h>
 #include <poll.h>
 #include <pthread.h>
@@ -20,6 +23,10 @@ struct http_watch {
     pthread_t thread;
     atomic_bool is_closing, has_news, has_failed;
     atomic_uint_fast64_t newest[BUCKETS];
+    atomic_uint_fast64_t newest_on[FMT_CHANNELS];
+    atomic_uint_fast64_t newest_for_all; /* before this position, any event may concern any channel */
+    /* The lengths of the prefixes that requests have waited for, and of those whose channels the thread notes by now. */
+    _Atomic uint32_t wanted_lengths, noted_lengths;
     /* for the event loop */
     uint64_t seen[BUCKETS];
     struct http_exchanges waiters[BUCKETS];
@@ -70,6 +77,27 @@ static void announce(struct http_watch *w, uint64_t end) {
         sv_wake_loop();
 }
 
+static void note_event(struct http_watch *w, const struct esdb_event *e) {
+    uint16_t channels[FMT_EVENT_CHANNELS_MAX];
+    const size_t count = fmt_channels_of_event(e->stream_id, e->event_type, w->noted_lengths, channels);
+
+    atomic_store_explicit(&w->newest[sv_bucket(e->stream_id)], e->position + 1, memory_order_relaxed);
+    for (size_t i = 0; i < count; i++)
+        atomic_store_explicit(&w->newest_on[channels[i]], e->position + 1, memory_order_relaxed);
+    if (fmt_event_wakes_all(e->stream_id, e->event_type))
+        w->newest_for_all = e->position + 1;
+}
+
+/* The events before `position` were noted without the new lengths. */
+static void take_new_lengths(struct http_watch *w, uint64_t position) {
+    const uint32_t wanted = w->wanted_lengths;
+
+    if (wanted == w->noted_lengths)
+        return;
+    w->newest_for_all = position;
+    w->noted_lengths = wanted;
+}
+
 /* Returns 0 when the server ends or the store must be reopened. */
 static int follow(struct http_watch *w, esdb *db, unsigned generation, struct esdb_error *err) {
     struct esdb_query q;
@@ -83,10 +111,14 @@ static int follow(struct http_watch *w, esdb *db, unsigned generation, struct es
         return rc;
     for (size_t i = 0; i < HTTP_ANY_STREAM; i++)
         w->newest[i] = q.from_position;
+    for (size_t i = 0; i < FMT_CHANNELS; i++)
+        w->newest_on[i] = 0;
+    w->newest_for_all = q.from_position;
     announce(w, q.from_position);
     while (rc >= 0 && !w->is_closing && generation == w->store->generation) {
+        take_new_lengths(w, esdb_cursor_position(cursor));
         for (int n = 0; n < STEP_EVENTS && (rc = esdb_cursor_next(cursor, &e, err)) == 0; n++)
-            atomic_store_explicit(&w->newest[sv_bucket(e.stream_id)], e.position + 1, memory_order_relaxed);
+            note_event(w, &e);
         if (esdb_cursor_position(cursor) != w->newest[HTTP_ANY_STREAM])
             announce(w, esdb_cursor_position(cursor));
         if (rc == ESDB_END)
@@ -152,12 +184,27 @@ void sv_stop_watch(struct http_watch *w) {
 
 /* ---- waiting ---- */
 
+/* newest: that of its bucket. */
+static bool has_news_for(const struct http_watch *w, const struct http_exchange *x, uint64_t newest) {
+    const struct es_interest *interest = &x->next.interest;
+
+    if (newest <= x->next.position)
+        return false;
+    if (interest->count == 0 || interest->prefix_lengths & ~w->noted_lengths || w->newest_for_all > x->next.position)
+        return true;
+    for (uint32_t i = 0; i < interest->count; i++)
+        if (w->newest_on[interest->channels[i]] > x->next.position)
+            return true;
+    return false;
+}
+
 bool sv_wait_for_events(struct http_exchange *x) {
     struct http_served *store = sv_served(x);
 
     if (!store->watch && !(store->watch = start_watch(store)))
         return true; /* the timer remains, and the next request tries again */
-    if (store->watch->newest[x->next.bucket] > x->next.position)
+    store->watch->wanted_lengths |= x->next.interest.prefix_lengths;
+    if (has_news_for(store->watch, x, store->watch->newest[x->next.bucket]))
         return false;
     LIST_INSERT_HEAD(&store->watch->waiters[x->next.bucket], x, waiter);
     x->is_listed = true;
@@ -185,7 +232,7 @@ static void wake_waiters(struct http_watch *w) {
         w->seen[i] = newest;
         for (struct http_exchange *x = LIST_FIRST(&w->waiters[i]), *next; x; x = next) {
             next = LIST_NEXT(x, waiter);
-            if (all || newest > x->next.position)
+            if (all || has_news_for(w, x, newest))
                 sv_wake(x, false);
         }
     }

@@ -10,6 +10,7 @@
 
 #include "libcore/ops/reader_checks.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/interest.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"
@@ -108,6 +109,8 @@ static void send_events(struct http_request *r);
 static void wait_for_more(struct http_request *r) {
     struct follower *f = r->state;
     const struct esdb_query *q = &f->query.q;
+    const struct esdb_text stream = only_stream(q);
+    const struct es_interest interest = es_cursor_interest(r->cursor);
     uint64_t now = es_monotonic_ms(), due_ms;
 
     if (f->heartbeat_ms > 0 && now >= f->next_heartbeat_ms)
@@ -115,7 +118,10 @@ static void wait_for_more(struct http_request *r) {
     due_ms = keep_alive(r);
     if (f->heartbeat_ms > 0 && f->next_heartbeat_ms < due_ms)
         due_ms = f->next_heartbeat_ms;
-    sv_await(r, only_stream(q), q->from_position, (int)(due_ms - now), send_events);
+    if (stream.at)
+        sv_await(r, stream, q->from_position, (int)(due_ms - now), send_events);
+    else
+        sv_await_interest(r, &interest, q->from_position, (int)(due_ms - now), send_events);
 }
 
 /* At the end of the range, or at the limit. */

@@ -64,6 +64,12 @@ static int take_some(struct http_request *r, struct es_answers *a, struct esdb_e
     return rc;
 }
 
+static void wait_for_events(struct http_request *r, const struct es_answers *a, uint64_t end, uint64_t left_ms) {
+    const struct es_interest interest = es_answers_interest(a);
+
+    sv_await_interest(r, &interest, end, left_ms < LOOK_MS ? (int)left_ms : LOOK_MS, go_to_holder);
+}
+
 static void take(struct http_request *r) {
     struct taking *t = r->state;
     struct es_answers *a = sv_hold(r);
@@ -93,8 +99,7 @@ static void take(struct http_request *r) {
     else if (r->listed == 0 && rc == ESDB_PAUSED) /* an empty answer says that nothing waits */
         go_to_holder(r);
     else if (r->listed == 0 && now < t->deadline_ms && !r->stopping)
-        sv_await(r, fmt_text(NULL), end, t->deadline_ms - now < LOOK_MS ? (int)(t->deadline_ms - now) : LOOK_MS,
-                 go_to_holder);
+        wait_for_events(r, a, end, t->deadline_ms - now);
 }
 
 static void begin_taking(struct http_request *r) {
