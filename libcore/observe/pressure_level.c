@@ -16,6 +16,7 @@
 
 #define TURN_MS 5000u     /* for which postponed work runs */
 #define COMMAND_MS 60000u /* after which the command is killed */
+#define LATELY_MS 10000u  /* see es_pressure_was_low_lately() */
 
 static _Atomic bool is_watching;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -23,6 +24,7 @@ static struct {
     struct esdb_memory_settings settings;
     struct esdb_memory now;
     uint64_t interval_ms, next_ms, changed_ms;
+    uint64_t trusted_ms;              /* until when the last measurement counts as recent */
     enum esdb_memory_level commanded; /* the level that the command was last started for */
     pid_t command;                    /* its process; 0: none */
     uint64_t command_ms;
@@ -149,6 +151,7 @@ static void look(uint64_t now_ms) {
     m.changes = watch.now.changes + (m.level != before);
     watch.now = m;
     watch.next_ms = now_ms + watch.interval_ms;
+    watch.trusted_ms = now_ms + LATELY_MS;
     if (m.level != before) {
         watch.changed_ms = now_ms;
         report(&m, before);
@@ -168,6 +171,7 @@ int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms
         watch.settings = *s;
     watch.interval_ms = interval_ms;
     watch.next_ms = s ? 0 : UINT64_MAX; /* a thread may be waiting for the lock, and the old strings go away */
+    watch.trusted_ms = 0;
     is_watching = s != NULL;
     pthread_mutex_unlock(&lock);
     return 0;
@@ -196,6 +200,14 @@ enum esdb_memory_level esdb_memory_level(struct esdb_memory *out) {
     if (out)
         *out = m;
     return m.level;
+}
+
+bool es_pressure_was_low_lately(void) {
+    pthread_mutex_lock(&lock);
+    const bool is_settled = watch.now.level == ESDB_MEMORY_NORMAL && !watch.command;
+    const bool was_low = is_watching && is_settled && es_monotonic_ms() < watch.trusted_ms;
+    pthread_mutex_unlock(&lock);
+    return was_low;
 }
 
 bool esdb_memory_defers(void) {

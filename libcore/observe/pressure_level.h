@@ -19,6 +19,10 @@ bool es_pressure_defers(const struct esdb_memory_settings *s, uint64_t critical_
  * earlier settings are no longer used; after an error, those settings stay in effect. */
 int es_pressure_watch(const struct esdb_memory_settings *s, uint64_t interval_ms, struct esdb_error *err);
 
+/* Returns whether the last measurement is at most ten seconds old and found the normal level. A measurement takes two dozen system
+ * calls, so followers that have caught up make do with this. */
+bool es_pressure_was_low_lately(void);
+
 /* Sleeps while esdb_memory_defers(), after a notice. */
 void es_pressure_wait(void);
 

@@ -50,6 +50,10 @@ bool esdb_memory_tend(esdb *db, uint64_t position, uint64_t *next_ms) {
     if (now < *next_ms)
         return false;
     es_release_replaced(db);
+    if (position != UINT64_MAX && es_pressure_was_low_lately() && !is_far_behind(db, position)) {
+        *next_ms = now + ES_PRESSURE_LOOK_MS / 2;
+        return false;
+    }
     if (esdb_memory_level(NULL) != ESDB_MEMORY_NORMAL)
         esdb_shrink(db);
     bool pauses = esdb_memory_defers() && is_far_behind(db, position);
