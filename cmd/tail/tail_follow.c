@@ -10,8 +10,8 @@
 #include "cmd/select/time_hints.h"
 #include "cmd/tail/tail.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/query/cursor_wait.h"
 #include "libcore/query/hidden.h"
-#include "libcore/query/interest.h"
 
 #define SAVE_EVENTS 10000         /* events between two updates of the cursor file */
 #define BOOKMARK_BYTES (1u << 20) /* of events between two bookmarks, roughly; the client keeps them in memory */

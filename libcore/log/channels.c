@@ -72,15 +72,23 @@ static bool listen_on_channels(struct fmt_channels *page, const struct es_intere
     return true;
 }
 
-/* A handle that can write has opened the head page for writing, so on overlayfs there is nothing left to copy up. */
-struct es_wakeup es_channels_listen(esdb *db, const struct es_interest *interest) {
-    struct es_wakeup w;
+struct es_wakeup es_wakeup_by_any_commit(const esdb *db) {
     if (!db->head)
         return (struct es_wakeup){0};
-    if (interest->count > 0 && es_writable(db) && es_head_valid(db) && do_all_writers_notify(db) &&
-        listen_on_channels(page_of(db), interest, &w))
-        return w;
-    return (struct es_wakeup){.futex = &db->head->wake, .value = db->head->wake, .bits = ES_WAKE_FOLLOWERS};
+    struct es_wakeup w = {.futex = &db->head->wake, .value = db->head->wake, .bits = ES_WAKE_FOLLOWERS};
+    w.committed = es_head_committed(db);
+    return w;
+}
+
+/* A handle that can write has opened the head page for writing, so on overlayfs there is nothing left to copy up. */
+void es_channels_listen(esdb *db, const struct es_interest *interest, struct es_wakeup *wakeup) {
+    assert(wakeup->futex == &db->head->wake);
+    struct es_wakeup narrow;
+    if (interest->count == 0 || !es_writable(db) || !do_all_writers_notify(db) ||
+        !listen_on_channels(page_of(db), interest, &narrow))
+        return;
+    if (*wakeup->futex == wakeup->value && es_head_committed(db) == wakeup->committed)
+        *wakeup = narrow;
 }
 
 /* ---- writers ---- */

@@ -3,7 +3,7 @@
  * A channel decides when a follower reads, never what it reads, and every follower reads at least once a second. So words that are
  * damaged, and a writer that is older or dies before it notifies, can delay an event but cannot lose it.
  *
- *   follower: reads its futex, sets its bits in `wanted`,  looks at the log,  sleeps unless the futex has changed
+ *   follower: reads its futex,  sets its bits in `wanted`,  checks for new commits,  sleeps unless the futex has changed
  *   writer:   makes frames visible,  clears their bits in `wanted`,  and for those that were set, changes the futex and wakes
  *
  * Each has a full barrier after its first write. So the follower sees the frames, or the writer sees the bits. */
@@ -21,15 +21,19 @@ struct es_interest {
     uint16_t channels[ES_INTEREST_MAX];
 };
 
-/* The arguments of es_futex_wait(). */
+/* The arguments of es_futex_wait(), and what they are based on. */
 struct es_wakeup {
     const _Atomic uint32_t *futex; /* in the head page; NULL: there is none */
     uint32_t value, bits;
+    uint64_t committed;
 };
 
-/* Asks to be woken; call it each time before looking at the log. Where channels cannot be used, the result is the futex that
- * every commit wakes. */
-struct es_wakeup es_channels_listen(esdb *db, const struct es_interest *interest);
+/* Returns a wake-up by the next commit. Call it before looking at the log. */
+struct es_wakeup es_wakeup_by_any_commit(const esdb *db);
+
+/* Call just before sleeping, with the same head page: limits such a wake-up to the commits of an interest. Leaves it alone if
+ * channels cannot be used, or if it is due already. */
+void es_channels_listen(esdb *db, const struct es_interest *interest, struct es_wakeup *wakeup);
 
 /* Tells followers that the caller will notify channels of the frames up to `index`. Call it just before making those visible,
  * with the lock that this needs. */

@@ -142,7 +142,8 @@ int es_commit(esdb *db, uint64_t index, uint64_t generation, struct esdb_error *
             rc = es_head_synced(db) >= index ? 0 : lead(db, &round, &frames, err);
             es_unlock_sync_quietly(db);
             es_head_wake_round(db, round);
-            notify(db, frames);     /* last, so that the next sync does not wait for it */
+            /* This comes last, so that the next sync does not wait for it. */
+            notify(db, frames);
         } else if (rc == -EAGAIN) { /* woken, timed out or interrupted: check again */
             es_futex_wait(&db->head->wake, wake, es_round_for(db, index), SLICE_MS);
             rc = 0;

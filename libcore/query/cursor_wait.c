@@ -1,4 +1,6 @@
 /* cursor_wait.c: waits for new events, and notices meanwhile if the store is replaced. */
+#include "libcore/query/cursor_wait.h"
+
 #include <errno.h>
 
 #include "libcore/index/replaced_files.h"
@@ -25,14 +27,17 @@ static void await_head(esdb *db, int timeout_ms) {
 }
 
 /* Sleeps for a slice, but not beyond the deadline. head: the page that `wakeup` was taken from, before the log was read. */
-static int sleep_slice(esdb *db, const struct fmt_head *head, struct es_wakeup wakeup, uint64_t left_ms) {
+static int sleep_slice(esdb *db, const struct fmt_head *head, struct es_wakeup wakeup,
+                       const struct es_interest *interest, uint64_t left_ms) {
     bool valid = head && head == db->head && es_head_valid(db);
     uint64_t most = valid ? WAIT_SLICE_MS : WALK_MS;
     int slice = (int)(left_ms < most ? left_ms : most);
-    if (valid)
-        return es_futex_wait(wakeup.futex, wakeup.value, wakeup.bits, slice);
-    await_head(db, slice);
-    return 0;
+    if (!valid) {
+        await_head(db, slice);
+        return 0;
+    }
+    es_channels_listen(db, interest, &wakeup);
+    return es_futex_wait(wakeup.futex, wakeup.value, wakeup.bits, slice);
 }
 
 /* If the store was overwritten with an older copy, events that were read are missing, and new ones belong to another
@@ -62,7 +67,7 @@ int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int t
     for (;;) {
         struct es_horizon v;
         const struct fmt_head *head = c->db->head;
-        const struct es_wakeup wakeup = es_channels_listen(c->db, timeout_ms != 0 ? interest : &every_commit);
+        const struct es_wakeup wakeup = es_wakeup_by_any_commit(c->db);
         bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
         es_release_replaced(c->db);
         int rc = es_horizon(c->db, &v, err);
@@ -77,7 +82,7 @@ int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int t
                 return rc;
         }
         uint64_t now = es_monotonic_ms();
-        if (now >= deadline || sleep_slice(c->db, head, wakeup, deadline - now) == -EINTR)
+        if (now >= deadline || sleep_slice(c->db, head, wakeup, interest, deadline - now) == -EINTR)
             return ESDB_END;
     }
 }
@@ -96,7 +101,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
     for (;;) {
         struct es_horizon v;
         const struct fmt_head *head = db->head;
-        const struct es_wakeup wakeup = es_channels_listen(db, &every_commit);
+        const struct es_wakeup wakeup = es_wakeup_by_any_commit(db);
         es_release_replaced(db);
         int rc = es_horizon(db, &v, err);
         if (rc < 0 || v.end_position > position)
@@ -105,7 +110,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
         if (now >= deadline)
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
                            db->path, (unsigned long long)position, (unsigned long long)v.end_position);
-        sleep_slice(db, head, wakeup, deadline - now);
+        sleep_slice(db, head, wakeup, &every_commit, deadline - now);
         if (es_time_to_look(db)) {
             es_head_look_again(db); /* the file may have been replaced */
             if ((rc = es_check_directory(db, err)) < 0)

@@ -13,7 +13,4 @@ void es_interest_add_stream(struct es_interest *interest, struct esdb_text strea
 /* Like esdb_cursor_wait(), but other commits may be noticed only when the time is up, or after a second (cursor_wait.c). */
 int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int timeout_ms, struct esdb_error *err);
 
-/* The same with the cursor's own interest, for a caller that reads nothing else after waiting. */
-int es_cursor_wait_for_own(esdb_cursor *c, int timeout_ms, struct esdb_error *err);
-
 #endif

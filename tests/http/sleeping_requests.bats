@@ -12,7 +12,7 @@ settle() {
     wait_for 60 is_quiet "$SERVER" "${CLIENTS[@]}"
 }
 
-# Prints how often the server's workers have looked at the log so far.
+# Prints how many reads the server has made so far.
 looks() {
     settle
     awk '/^syscr:/ { n += $2 } END { print n }' "/proc/$SERVER/io"

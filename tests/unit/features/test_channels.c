@@ -35,11 +35,12 @@ static size_t catch_up(struct follower *f) {
     const struct es_interest interest = es_cursor_interest(f->cursor);
     struct esdb_event e;
     size_t count = 0;
-    f->wakeup = es_channels_listen(f->db, &interest);
+    f->wakeup = es_wakeup_by_any_commit(f->db);
     do {
         while (esdb_cursor_next(f->cursor, &e, NULL) == 0)
             count++;
     } while (esdb_cursor_wait(f->cursor, 0, NULL) == 0);
+    es_channels_listen(f->db, &interest, &f->wakeup);
     return count;
 }
 
@@ -96,6 +97,7 @@ static void a_follower_is_woken_for_each_of_its_events(void **state) {
     struct test_store s;
     test_seed();
     test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "other", "1");
     for (int query = 0; query < 200; query++) {
         struct follower f = follow_at_random(&s);
         catch_up(&f);
@@ -109,6 +111,21 @@ static void a_follower_is_woken_for_each_of_its_events(void **state) {
         stop(&f);
     }
     assert_true(needed > 100 && spared > 100);
+    test_store_close(&s);
+}
+
+static void a_commit_just_before_the_follower_listens_wakes_it(void **state) {
+    (void)state;
+    struct test_store s;
+    test_store_open(&s, TEST_SMALL_SEGMENT);
+    test_append(&s, "other", "1");
+    struct follower f = follow_stream(&s, "a");
+    const struct es_interest interest = es_cursor_interest(f.cursor);
+    f.wakeup = es_wakeup_by_any_commit(f.db);
+    test_append(&s, "a", "1");
+    es_channels_listen(f.db, &interest, &f.wakeup);
+    assert_true(was_woken(&f));
+    stop(&f);
     test_store_close(&s);
 }
 
@@ -197,6 +214,7 @@ static void unknown_system_events_wake_everybody(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_follower_is_woken_for_each_of_its_events),
+        cmocka_unit_test(a_commit_just_before_the_follower_listens_wakes_it),
         cmocka_unit_test(a_commit_that_is_too_large_to_read_wakes_everybody),
         cmocka_unit_test(a_range_with_an_end_wakes_for_every_commit),
         cmocka_unit_test(the_words_count_only_in_their_generation),
