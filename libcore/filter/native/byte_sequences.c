@@ -1,18 +1,13 @@
-/* byte_sequences.c: see byte_sequences.h. As in literal.c, a few places of a sequence are compared first, at many offsets at once.
- * The whole sequence is compared only where all of those fit. */
+/* byte_sequences.c: see byte_sequences.h. The vector instructions are in byte_sequences_avx2.c. */
 #include "libcore/filter/native/byte_sequences.h"
 
 #include <assert.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "format/processor.h"
+#include "format/text/json_path.h"
 
-#if defined(__x86_64__)
-#include <immintrin.h>
-#endif
-
-#define CASE_BIT ('a' - 'A')
+#define MATCH_COST 3u /* a match causes so many times the work of a window that only fits */
 
 /* ---- compiling ---- */
 
@@ -37,91 +32,84 @@ static unsigned rarity_of(const struct es_byte_set *places, unsigned len) {
     return rarity;
 }
 
-/* Returns the smallest range that covers a set, whatever the case of its letters. */
-static struct es_sequence_probe probe_at(const struct es_byte_set *places, unsigned place) {
-    unsigned first = UINT8_MAX, last = 0;
-    for (unsigned byte = 0; byte <= UINT8_MAX; byte++)
-        if (es_byte_set_has(&places[place], (unsigned char)byte)) {
-            first = MIN(first, byte | CASE_BIT);
-            last = MAX(last, byte | CASE_BIT);
+/* Takes the narrowest window of those with the fewest hits. Among equals it takes the last, because a key or a prefix that every
+ * line has usually comes before the value that is sought. */
+static void choose_window(struct es_sequence *s, const unsigned hits[ES_SEQUENCE_LEN_MAX]) {
+    unsigned best_rarity = 0;
+    s->window = 0;
+    for (unsigned window = 0; window + ES_SEQUENCE_WINDOW <= s->len; window++) {
+        const unsigned rarity = rarity_of(s->places + window, ES_SEQUENCE_WINDOW);
+        if (hits[window] < hits[s->window] || (hits[window] == hits[s->window] && rarity >= best_rarity)) {
+            s->window = window;
+            best_rarity = rarity;
         }
-    return (struct es_sequence_probe){(uint8_t)place, (uint8_t)first, (uint8_t)(last - first)};
+    }
 }
 
-/* Takes the narrowest places. Among equals it takes the last, because a key or a prefix that every line has usually comes before
- * the value that is sought. A short sequence has some probes twice. */
-static void choose_probes(struct es_sequence *s) {
-    struct es_sequence_probe sorted[ES_SEQUENCE_LEN_MAX] = {0};
-    for (unsigned place = 0; place < s->len; place++) {
-        const struct es_sequence_probe probe = probe_at(s->places, place);
-        unsigned at = place;
-        for (; at > 0 && sorted[at - 1].width >= probe.width; at--)
-            sorted[at] = sorted[at - 1];
-        sorted[at] = probe;
+static bool fits(const struct es_sequence *s, unsigned place, unsigned byte) {
+    return place >= s->len || es_byte_set_has(&s->places[place], (unsigned char)byte);
+}
+
+/* Only the low bits count, because those are compared first. */
+unsigned es_sequence_tune(struct es_sequence *s, struct esdb_text sample) {
+    uint32_t places_by_low_bits[16] = {0};
+    unsigned hits[ES_SEQUENCE_LEN_MAX] = {0}, matches = 0;
+    const unsigned places = MAX(s->len, ES_SEQUENCE_WINDOW);
+    for (unsigned place = 0; place < places; place++)
+        for (unsigned byte = 0; byte <= UINT8_MAX; byte++)
+            places_by_low_bits[byte % 16] |= (uint32_t)fits(s, place, byte) << place;
+    for (size_t offset = 0; offset + ES_SEQUENCE_WINDOW <= sample.len; offset++) {
+        uint32_t windows = UINT32_MAX;
+        for (unsigned i = 0; i < ES_SEQUENCE_WINDOW; i++)
+            windows &= places_by_low_bits[(unsigned char)sample.at[offset + i] % 16] >> i;
+        matches += (windows & 1) && es_sequence_begins_at(s, sample, offset);
+        for (; windows != 0; windows &= windows - 1)
+            hits[__builtin_ctz(windows)]++;
     }
-    for (unsigned i = 0; i < ES_SEQUENCE_PROBES; i++)
-        s->probes[i] = sorted[i % s->len];
+    choose_window(s, hits);
+    return hits[s->window] + MATCH_COST * matches;
+}
+
+void es_sequences_put(struct es_sequences *all, struct es_sequence s) {
+    assert(all->count < ES_SEQUENCES_MAX && s.len > 0 && s.len <= ES_SEQUENCE_LEN_MAX);
+    const unsigned rarity = rarity_of(s.places, s.len);
+    const uint8_t bucket = (uint8_t)(1u << all->count % ES_SEQUENCE_BUCKETS);
+    for (unsigned i = 0; i < ES_SEQUENCE_WINDOW; i++)
+        for (unsigned byte = 0; byte <= UINT8_MAX; byte++)
+            if (fits(&s, s.window + i, byte)) {
+                all->by_low_bits[i][byte % 16] |= bucket;
+                all->by_high_bits[i][byte / 16] |= bucket;
+                all->exceeds_ascii |= byte >= 0x80;
+            }
+    all->rarity = all->count == 0 ? rarity : MIN(all->rarity, rarity);
+    all->is_wide = fmt_has_avx2();
+    all->has_short |= s.len < ES_SEQUENCE_WINDOW;
+    all->at[all->count++] = s;
 }
 
 void es_sequences_add(struct es_sequences *all, const struct es_byte_set *places, unsigned len) {
-    assert(all->count < ES_SEQUENCES_MAX && len > 0 && len <= ES_SEQUENCE_LEN_MAX);
-    const unsigned rarity = rarity_of(places, len);
-    all->rarity = all->count == 0 ? rarity : MIN(all->rarity, rarity);
-    all->is_wide = fmt_has_avx2();
-    all->at[all->count] = (struct es_sequence){.places = places, .len = len};
-    choose_probes(&all->at[all->count++]);
+    struct es_sequence s = {.places = places, .len = len};
+    choose_window(&s, (const unsigned[ES_SEQUENCE_LEN_MAX]){0});
+    es_sequences_put(all, s);
 }
 
 /* ---- searching ---- */
 
-static inline bool begins_at(const struct es_sequence *s, const char *at) {
-    for (unsigned i = 0; i < s->len; i++)
-        if (!es_byte_set_has(&s->places[i], (unsigned char)at[i]))
-            return false;
-    return true;
+bool es_sequences_find_escape(unsigned also, struct esdb_text text) {
+    if (text.len < 2)
+        return false;
+    const struct esdb_text inner = {text.at + 1, text.len - 2};
+    return (also & ES_FIND_U_ESCAPE && fmt_text_find(inner, FMT_TEXT("\\u"))) ||
+           (also & ES_FIND_SLASH_ESCAPE && fmt_text_find(inner, FMT_TEXT("\\/")));
 }
 
-static bool occurs_portably(const struct es_sequence *s, struct esdb_text text) {
-    for (size_t offset = 0; offset + s->len <= text.len; offset++)
-        if (begins_at(s, text.at + offset))
-            return true;
-    return false;
-}
-
-#if defined(__x86_64__)
-typedef unsigned char block __attribute__((vector_size(32)));
-
-/* The last step overlaps the one before it, so that nothing beyond the text is read. */
-__attribute__((target("avx2"))) static bool occurs_widely(const struct es_sequence *s, struct esdb_text text) {
-    const char *last = text.at + text.len - (s->len + sizeof(block) - 1);
-    for (const char *at = text.at;; at = MIN(at + sizeof(block), last)) {
-        block fits = ~(block){0}, bytes;
-#pragma GCC unroll 4
-        for (size_t i = 0; i < ES_SEQUENCE_PROBES; i++) {
-            memcpy(&bytes, at + s->probes[i].place, sizeof bytes);
-            fits &= (block)((bytes | CASE_BIT) - s->probes[i].first <= s->probes[i].width);
-        }
-        for (uint32_t hits = (uint32_t)_mm256_movemask_epi8((__m256i)fits); hits != 0; hits &= hits - 1)
-            if (begins_at(s, at + __builtin_ctz(hits)))
+bool es_sequences_occur_plainly(const struct es_sequences *all, struct esdb_text text) {
+    for (const struct es_sequence *s = all->at; s < all->at + all->count; s++)
+        for (size_t offset = 0; offset + s->len <= text.len; offset++)
+            if (es_sequence_begins_at(s, text, offset))
                 return true;
-        if (at == last)
-            return false;
-    }
-}
-#endif
-
-static bool occurs(const struct es_sequences *all, unsigned number, struct esdb_text text) {
-    const struct es_sequence *s = &all->at[number];
-#if defined(__x86_64__)
-    if (all->is_wide && text.len >= s->len + sizeof(block) - 1)
-        return occurs_widely(s, text);
-#endif
-    return occurs_portably(s, text);
-}
-
-bool es_sequences_occur(const struct es_sequences *all, struct esdb_text text) {
-    for (unsigned i = 0; i < all->count; i++)
-        if (occurs(all, i, text))
+    for (size_t i = 0; all->also & ES_FIND_BEYOND_ASCII && i < text.len; i++)
+        if ((unsigned char)text.at[i] >= 0x7f)
             return true;
-    return false;
+    return es_sequences_find_escape(all->also, text);
 }
