@@ -5,26 +5,7 @@
 
 #include "format/bytes.h"
 #include "format/checksum.h"
-
-enum {
-    AT_CHECKSUM = 0,
-    AT_SALT = 8,
-    AT_VERSION = 24,
-    AT_EPOCH = 32,
-    AT_EVENT_LEN = 40,
-    AT_DATA_LEN = 44,
-    AT_METADATA_LEN = 48,
-    AT_HEADER_LEN = 52,
-    AT_FLAGS = 54,
-    AT_STREAM_ID_LEN = 56,
-    AT_EVENT_TYPE_LEN = 58,
-    AT_EVENT_ID_LEN = 60,
-    AT_DATA_CONTENT_TYPE_LEN = 61,
-    AT_METADATA_CONTENT_TYPE_LEN = 62,
-    AT_ZERO = 63,
-};
-static_assert(AT_SALT + FMT_SALT_SIZE == AT_VERSION, "salt fills the gap");
-static_assert(AT_ZERO + 1 == FMT_EVENT_HEADER_SIZE, "event header is 64 bytes");
+#include "format/event_layout.h"
 
 const char fmt_newer_event[] = "unknown event flag";
 
@@ -124,6 +105,18 @@ const char *fmt_event_decode(const unsigned char *at, size_t room, struct fmt_ev
     out->data = take(&p, data_len);
     out->metadata = take(&p, metadata_len);
     return flags & ~FMT_EVENT_FLAGS_KNOWN ? fmt_newer_event : NULL;
+}
+
+bool fmt_event_take_shape(const unsigned char *at, size_t room, struct fmt_event_shape *out) {
+    struct fmt_event e;
+    if (fmt_event_decode(at, room, &e))
+        return false;
+    memcpy(out->bytes, at + AT_HEADER_LEN, sizeof out->bytes);
+    out->flags = e.flags;
+    out->stream_at = (size_t)(e.stream_id.at - (const char *)at);
+    out->stream_len = e.stream_id.len;
+    out->data_at = (size_t)(e.data.at - (const char *)at);
+    return true;
 }
 
 bool fmt_event_names(const unsigned char *at, size_t room, struct esdb_text stream_id) {
