@@ -268,9 +268,8 @@ WIDE static bool excludes_widely(struct es_literal *l, struct esdb_text json) {
 }
 #endif
 
-bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e) {
-    struct esdb_text json = l->in_metadata ? e->metadata : e->data;
-    if (json.len < 2 || (!l->in_metadata && e->flags & FMT_EVENT_BINARY))
+bool es_literal_excludes_json(struct es_literal *l, struct esdb_text json) {
+    if (json.len < 2)
         return false;
     if (json.at[0] != '{' && !(json.at[0] == '"' && l->takes_strings))
         return false;

@@ -39,8 +39,15 @@ void es_predicate_literals(const struct es_predicate *p, struct es_literals *out
 /* Chooses the literal that is rarest in a sample of the log. False: there is none. */
 bool es_literals_choose(struct es_literals *all, struct esdb_text sample, struct es_literal *out);
 
+/* For the next function, with the JSON that the literal is about. */
+bool es_literal_excludes_json(struct es_literal *l, struct esdb_text json);
+
 /* Returns true only if the event does not pass the filter, and the filter does not fail on it. */
-bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e);
+static inline bool es_literal_excludes(struct es_literal *l, const struct fmt_event *e) {
+    if (l->in_metadata)
+        return es_literal_excludes_json(l, e->metadata);
+    return !(e->flags & FMT_EVENT_BINARY) && es_literal_excludes_json(l, e->data);
+}
 
 /* Adds the text with so many quotes: 0, 1 (before it) or 2. NULL: it is left out. */
 struct es_literal *es_literals_add(struct es_literals *all, bool in_metadata, struct esdb_text text, unsigned quotes);
