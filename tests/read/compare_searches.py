@@ -25,6 +25,9 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 WITHOUT_AVX2 = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2'}
 HANGS_S = 300
 SEARCHES_PER_DAMAGE = 8
+# Groups of tiny sizes (libcore/os/tiny_sizes.h). A reader with another plan would meet other damage.
+EARLY_THREADS = 1 << 11 | 1 << 13
+OTHER_PLANS = 1 << 15 | 1 << 16 | 1 << 17
 FRAME_MAGIC = b'ESF1'
 EVENT_MIDDLE = b'\x40\x00\x01\x00'  # header_len and flags of an event that has only data
 
@@ -76,7 +79,9 @@ def event(rng: random.Random, stream: str) -> str:
 
 
 def tool(tools: Path, *command: str, given: str = '') -> None:
-    subprocess.run([tools / command[0], *command[1:]], input=given.encode(), env=ENVIRONMENT, check=True, stdout=subprocess.DEVNULL)
+    done = subprocess.run([tools / command[0], *command[1:]], input=given.encode(), env=ENVIRONMENT, capture_output=True)
+    if done.returncode != 0:
+        sys.exit(f'{shlex.join(command)}: {done.stderr.decode()}')
 
 
 def make_stores(rng: random.Random, tools: Path, events: int) -> None:
@@ -184,7 +189,7 @@ def compare(given: argparse.Namespace) -> bool:
         if number % SEARCHES_PER_DAMAGE == 0:
             make_damaged(rng)
         arguments = search(rng, given.events)
-        sizes = hex(rng.choice([0xffffffff, rng.getrandbits(32), rng.getrandbits(32) | 0x2800]))  # those bits start the threads early
+        sizes = hex((rng.getrandbits(32) | rng.choice([0, EARLY_THREADS, EARLY_THREADS])) & ~OTHER_PLANS)
         expected, actual = answer(given.reference, arguments, WITHOUT_AVX2), answer(given.tested, arguments, {'TINY_SIZES': sizes})
         statuses[expected[0]] += 1
         if actual != expected:

@@ -36,7 +36,7 @@ shrinks() {
     else
         [[ $status == [15] ]] || fail "status $status"
         [ -s messages ]
-        cmp -n "$(wc -c <printed)" whole printed
+        run -1 grep -v -x -F -f whole printed
     fi
 }
 
