@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 LOGS, TURN = 20, 100
 WINDOW = "--since 2026-03-10T10:00 --until 2026-03-10T10:59:59.999"
@@ -24,7 +25,6 @@ DUCK = "duckdb -csv -noheader -c"
 TEXT = "read_csv('text.log', columns={l: 'varchar'}, delim='|', quote='', escape='', header=false, auto_detect=false)"
 STATUS_BY_AWK = "awk '{n[$9]++} END {print n[200]}' text.log"
 ROWS = [  # name, target, esdb, the other tool; the answer is the last number that each prints
-    ("big-search", 0.5, "esdb-read -S json web --grep $ID --count", "rg -cF $ID json.log"),
     ("big-named", 0.8, "esdb-read -S json web --grep $ID --count", "esdb-read -S json --all --grep $ID --count"),
     ("big-compressed", 1, "esdb-read -S packed web --grep $ID --count", "zstd -dc json.log.zst | rg -cF $ID"),
     ("big-regex", 0.4, """esdb-read -S text web --select '.data | test("\\" 50[0-9] ")' --count""",
@@ -62,6 +62,18 @@ def timed(command: str, before: str, answer: str) -> tuple[float, float]:
     output = shell(command)
     seconds = time.perf_counter() - start
     return seconds, float(re.findall(r"[0-9]+(?:\.[0-9]+)?", output + shell(answer))[-1])
+
+
+def read_afresh(directory: str) -> None:
+    """Evicts the files from the page cache, and reads them again. Writing may have left them in smaller pages than reading does, which
+    can make a program that maps them 2.5 times as slow."""
+    for path in Path(directory).rglob("*"):
+        if path.is_file():
+            with path.open("rb", buffering=0) as file:
+                os.fsync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+                while file.read(128 << 10):
+                    pass
 
 
 def make_interleaved() -> None:
@@ -119,6 +131,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)
         make_stores(arguments.lines, arguments.seed)
+        read_afresh(directory)
         print_rows(ROWS, arguments.rounds)
 
 

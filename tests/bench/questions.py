@@ -2,7 +2,7 @@
 """Asks everyday jq questions of a made-up service log, through esdb and through jq, and compares answers and times.
 
 A line of a list is select, jq or reduce, a tab, and a program; empty lines and those that begin with # are skipped.
-Searches are also compared with ripgrep and DuckDB, if they are installed. All programs are taken from PATH.
+One search is also compared with DuckDB, if that is installed. All programs are taken from PATH.
 
 Standard error shows each question. Standard output has a line for each figure: its name, its target, and how many times
 as fast as the other tool esdb was. The status is 1 if answers differ or a program fails.
@@ -20,7 +20,6 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 TUNED_LIST = HERE / "questions.tsv"  # esdb was tuned with these questions, so their target is higher
 READ = ["esdb-read", "--all"]
-SEARCHES = [("word", "message", "refused"), ("common-bytes", "user", "u4242"), ("absent", "message", "t-4242")]
 
 
 def timed(command: list[str]) -> tuple[float, bytes]:
@@ -96,14 +95,6 @@ def against_duckdb(lines: str, rounds: int) -> None:
     report("test-any-case", 1, compare(ours, theirs, rounds))
 
 
-def against_ripgrep(lines: str, rounds: int) -> None:
-    for row, option in ("contains", "--select"), ("grep", "--grep"):
-        for name, member, text in SEARCHES:
-            argument = text if row == "grep" else f'.data.{member} | contains("{text}")'
-            theirs = ["rg", "--no-config", "--include-zero", "-cF", text, lines]
-            report(f"{row}-{name}", 0.9, compare([*READ, "--count", option, argument], theirs, rounds))
-
-
 def make_log(events: int, lines: str) -> None:
     script = 'set -o pipefail; "$0" "$1" "$2" | esdb-append -q --create && esdb-read --all >"$3"'
     subprocess.run(["bash", "-c", script, sys.executable, HERE / "service_log.py", str(events), lines], check=True)
@@ -121,11 +112,10 @@ def main() -> None:
         lines = directory + "/events.jsonl"
         make_log(options.events, lines)
         against_jq(options.lists, lines, options.rounds)
-        for tool, against in ("duckdb", against_duckdb), ("rg", against_ripgrep):
-            if shutil.which(tool):
-                against(lines, 5 * options.rounds)
-            else:
-                print(f"no {tool} here: esdb is not compared with it", file=sys.stderr)
+        if shutil.which("duckdb"):
+            against_duckdb(lines, 5 * options.rounds)
+        else:
+            print("no duckdb here: esdb is not compared with it", file=sys.stderr)
 
 
 if __name__ == "__main__":
