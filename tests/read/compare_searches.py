@@ -171,7 +171,8 @@ def search(rng: random.Random, events: int) -> list[str]:
     filters = rng.choice([grep(rng)] * 8 + [condition(rng)] * 2 + [grep(rng) + condition(rng)])
     more = rng.choice([[]] * 6 + [['--reverse'], ['-c'], ['--invert', '-c'], ['-t', 'T'], ['--threads', '1'], ['--threads', '5'], ['-n', '20'],
                                   ['--from', str(rng.randrange(events // 4))], ['--count-by', 'type'], ['--parse', 'logfmt', '-c'],
-                                  ['--log-time', '.data', '-c']])
+                                  ['--log-time', '.data', '--since', '2020-01-01', '-c'],
+                                  ['--log-time', '.data', '--select', '.logged_us > 0', '-c']])
     return ['-S', store, *streams, *filters, *more]
 
 
