@@ -265,7 +265,7 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
-/* A pager or a command such as head may never read to the end, so the hint about times comes first there. */
+/* A pager or a command such as head may never read to the end, so the hints about times and fields come first there. */
 static void take_first_event(esdb *db, const struct esdb_query *q, struct answer *a, const struct esdb_event *e) {
     const bool may_lack_fields = a->tally && cmd_has("parse"); /* it makes only those that the tally reads */
 
@@ -275,11 +275,14 @@ static void take_first_event(esdb *db, const struct esdb_query *q, struct answer
         cmd_hint_at_text_data(e);
     if (is_silent(a))
         return;
+    cmd_note_found_event(e);
     cmd_progress_end(&a->progress);
     if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
         cmd_pager_begin();
-    if (cmd_pager_is_running() || (!cmd_stdout()->terminal && !cmd_is_served()))
+    if (cmd_pager_is_running() || (!cmd_stdout()->terminal && !cmd_is_served())) {
         cmd_hint_at_times(db, q, false);
+        cmd_suggest_for_found(db, q);
+    }
 }
 
 static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_cursor *merged,
@@ -532,8 +535,8 @@ int main(int argc, char **argv) {
         cmd_hint_at_result(db, &q, a.count, !is_silent(&a));
     if (status == 0 && a.count > 0 && a.count == q.limit)
         cmd_hint_at_limit(db, &q, a.last_position);
-    if (status == 0 && a.count == 0 && q.limit > 0)
-        cmd_suggest_for_empty(db, &q);
+    if (status == 0)
+        cmd_hint_at_names(db, &q, a.count);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */
         status = cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;
     cmd_leave_store(db);

@@ -61,6 +61,10 @@ bool cmd_output_is_own(void) {
     return is_own;
 }
 
+const struct es_event_columns *cmd_chosen_fields(void) {
+    return has_fields ? &fields : NULL;
+}
+
 bool cmd_output_is_shaped(void) {
     return has_fields || terminator == '\0' || cmd_transform_wanted();
 }

@@ -12,6 +12,10 @@ void cmd_output_allow(const char *name);
 bool cmd_output_is_own(void);    /* that format was chosen */
 bool cmd_output_is_shaped(void); /* --fields, --jq or -0 was given */
 
+/* Returns the columns of --fields, or NULL. */
+struct es_event_columns;
+const struct es_event_columns *cmd_chosen_fields(void);
+
 /* Lets --fields accept names like data[] (spread.h). If there is one, the tool must pass all events to
  * cmd_print_survey(), and call cmd_print_prepare_header(), before it prints any. */
 void cmd_output_allow_spread(void);

@@ -5,6 +5,7 @@
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
 #include "cmd/select/any_event.h"
+#include "cmd/select/misspelt.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
@@ -152,6 +153,16 @@ void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_arch
     whole.limit = UINT64_MAX;
     if (cmd_wants_only_hints(q))
         es_warn_of_missing_events(db, &whole, (struct es_read_purpose){.archive = archive});
+}
+
+/* Once the web page has found nothing, it asks why, with a request for hints that counts nothing. */
+void cmd_hint_at_names(esdb *db, const struct esdb_query *q, uint64_t count) {
+    const bool explains_empty_page = cmd_wants_only_hints(q) && !cmd_has("count-by");
+
+    if ((count == 0 && q->limit > 0) || explains_empty_page)
+        cmd_suggest_for_empty(db, q);
+    else
+        cmd_suggest_for_found(db, q);
 }
 
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {

@@ -19,6 +19,9 @@ void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_posit
 /* Gives the hints after a read that found `count` events, and printed them if it is a listing. */
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing);
 
+/* Checks the names in the question of a read that found `count` events (cmd/select/misspelt.h). */
+void cmd_hint_at_names(esdb *db, const struct esdb_query *q, uint64_t count);
+
 /* Returns whether a request asks for hints and for no events. The web page does so, because it reads a selection in parts. */
 bool cmd_wants_only_hints(const struct esdb_query *q);
 

@@ -28,8 +28,7 @@ static bool is_plain_path(const struct es_syntax *s) {
     return es_jq_words_next(&w) && w.word.kind == ES_JQ_WORD_PATH && w.rest.len == 0;
 }
 
-/* Returns whether a part of a node certainly gets the same input as the node. */
-static bool shares_input(const struct es_syntax *s, const struct es_syntax *part) {
+bool cmd_jq_shares_input(const struct es_syntax *s, const struct es_syntax *part) {
     const struct es_syntax_traits *traits = &es_syntax_traits[s->kind];
 
     if (s->kind == ES_SYNTAX_CALL)
@@ -102,7 +101,7 @@ static void examine_path(struct examination *x, const struct es_syntax *s, const
 static void examine_parts(struct examination *x, const struct es_syntax *s, bool has_event) {
     x->depth++;
     for (const struct es_syntax *part = s->first; part && x->depth < DEPTH_MAX; part = part->next) {
-        bool gets_event = has_event && shares_input(s, part);
+        bool gets_event = has_event && cmd_jq_shares_input(s, part);
 
         x->assigns |= fmt_text_is(part->sign, "=");
         if (gets_event && is_plain_path(part))

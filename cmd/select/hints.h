@@ -12,4 +12,8 @@ void cmd_hints_use_query(const struct esdb_query *q);
 /* Prints the hints for the programs of the command line, the first time that it is called. */
 void cmd_give_hints(esdb *db);
 
+/* Returns whether a part of a node certainly gets the same input as the node. */
+struct es_syntax;
+bool cmd_jq_shares_input(const struct es_syntax *s, const struct es_syntax *part);
+
 #endif

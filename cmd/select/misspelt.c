@@ -5,178 +5,157 @@
 
 #include "cmd/options/arguments.h"
 #include "cmd/process/served.h"
+#include "cmd/select/evidence.h"
 #include "cmd/select/query_options.h"
-#include "format/text/json_path.h"
+#include "cmd/select/sample.h"
 #include "libcore/base/json_writer.h"
-#include "libcore/base/nearest_name.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/syntax/lexer.h"
 
-/* These bound the search to a fraction of a second in a store of any size. */
-#define STREAMS_MAX 150000 /* the first names */
-#define EVENTS_MAX 20000   /* the newest events */
+#define STREAMS_MAX 150000 /* the first names, which take a fraction of a second */
+
+/* They last as long as the process. */
+static struct cmd_question question;
+static struct cmd_evidence evidence;
+static bool is_checked, has_suggested_stream, has_joined_types;
 
 static bool has_wildcard(struct esdb_text text) {
     return memchr(text.at, '*', text.len) || memchr(text.at, '?', text.len) || memchr(text.at, '\\', text.len);
 }
 
-static bool may_read_all(void) {
-    return !cmd_client_variable("TOKEN") || cmd_client_variable("reads_all");
-}
+/* ---- streams, which are sought in the whole store ---- */
 
-/* ---- samples, which are no part of the result and therefore give no warnings ---- */
-
-/* Returns NULL after an error. */
-static esdb_cursor *open_newest(esdb *db, struct esdb_query *q) {
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    esdb_cursor *cursor = NULL;
-
-    q->flags |= ESDB_REVERSE;
-    (void)esdb_cursor_resume(db, q, NULL, 0, &cursor, NULL);
-    es_audience_swap(user);
-    return cursor;
-}
-
-static int next_silently(esdb_cursor *cursor, struct esdb_event *e) {
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    const int rc = esdb_cursor_next(cursor, e, NULL);
-
-    es_audience_swap(user);
-    return rc;
-}
-
-/* ---- streams ---- */
-
-static struct esdb_text without_number(struct esdb_text name) {
-    while (name.len > 0 && fmt_is_digit(name.at[name.len - 1]))
-        name.len--;
-    return name;
-}
-
-void cmd_suggest_stream(esdb *db, struct esdb_text name) {
-    struct es_nearest_name nearest = {.given = name};
+static struct es_nearest_name find_similar_stream(esdb *db, struct esdb_text name) {
+    struct es_nearest_name similar = {.given = name};
     struct esdb_stream_info info;
     esdb_stream_list *list;
 
-    if (!es_is_watched() || !may_read_all() || esdb_stream_list_open(db, fmt_text(NULL), 0, &list, NULL) != 0)
-        return;
-    /* order-17 is another order, and no misspelling of order-1. */
+    if (!cmd_may_read_all() || esdb_stream_list_open(db, fmt_text(NULL), 0, &list, NULL) != 0)
+        return similar;
     for (int n = 0; n < STREAMS_MAX && esdb_stream_list_next(list, &info, NULL) == 0; n++)
-        if (!fmt_text_equal(without_number(info.stream_id), without_number(name)))
-            es_nearest_name_offer(&nearest, info.stream_id);
+        cmd_offer_similar_name(&similar, info.stream_id);
     esdb_stream_list_close(list);
-    if (nearest.name[0])
-        es_hint("did you mean %s%s?", nearest.name[0] == '-' ? "-- " : "", ES_SHELL_WORD(nearest.name));
+    return similar;
 }
 
-/* ---- categories and types ---- */
+void cmd_suggest_stream(esdb *db, struct esdb_text name) {
+    if (!es_is_watched())
+        return;
 
-static struct esdb_text category_of(const struct esdb_event *e) {
+    const struct es_nearest_name similar = find_similar_stream(db, name);
+
+    if (!similar.name[0])
+        return;
+    es_hint("did you mean %s?", ES_SHELL_OPERAND(similar.name));
+    has_suggested_stream = true;
+}
+
+static void hint_at_awaited_stream(esdb *db, struct esdb_text name) {
+    struct esdb_stream_info info;
+
+    if (esdb_stream_info(db, name, &info, NULL) != ESDB_ENOTFOUND)
+        return;
+
+    const struct es_nearest_name similar = find_similar_stream(db, name);
+
+    if (!similar.name[0])
+        return;
+    es_hint("there is no stream %s yet; did you mean %s?", ES_SHELL_TEXT(name), ES_SHELL_OPERAND(similar.name));
+    has_suggested_stream = true;
+}
+
+static bool matches_no_stream(esdb *db, struct esdb_text pattern) {
+    struct esdb_stream_info info;
+    esdb_stream_list *list;
+
+    if (esdb_stream_list_open(db, pattern, ESDB_WITH_SYSTEM, &list, NULL) != 0)
+        return false;
+
+    const int rc = esdb_stream_list_next(list, &info, NULL);
+
+    esdb_stream_list_close(list);
+    return rc == ESDB_END;
+}
+
+struct prefix_search {
+    struct es_nearest_name similar;
+    const char *ending; /* of the pattern */
+};
+
+/* Only a pattern without the dash can mean a name that has none. */
+static bool offer_category(void *context, const struct esdb_event *e) {
+    struct prefix_search *search = context;
     const char *dash = memchr(e->stream_id.at, '-', e->stream_id.len);
 
-    return (struct esdb_text){e->stream_id.at, dash ? (size_t)(dash - e->stream_id.at) : 0};
+    if (dash)
+        cmd_offer_similar_name(&search->similar, (struct esdb_text){e->stream_id.at, (size_t)(dash - e->stream_id.at)});
+    else if (*search->ending != '-')
+        cmd_offer_similar_name(&search->similar, e->stream_id);
+    return true;
 }
 
-static struct esdb_text type_of(const struct esdb_event *e) {
-    return e->event_type;
-}
-
-/* Offers a name of each of the newest events of a query, which has no filters. Returns whether one is near, and none is the
- * given name itself. */
-static bool find_nearest(esdb *db, struct esdb_query *q, struct esdb_text (*name_of)(const struct esdb_event *),
-                         struct es_nearest_name *nearest) {
-    struct esdb_event e;
-    esdb_cursor *cursor = open_newest(db, q);
-    bool exists = false;
-
-    for (int n = 0; cursor && !exists && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++) {
-        exists = fmt_text_equal(name_of(&e), nearest->given);
-        es_nearest_name_offer(nearest, name_of(&e));
-    }
-    esdb_cursor_close(cursor);
-    return !exists && nearest->name[0];
-}
-
-static struct esdb_query query_of_all(void) {
-    struct esdb_query q;
-
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL;
-    q.step_max = EVENTS_MAX;
-    return q;
-}
-
-/* Returns 0 if an event has the type, and ESDB_END if none has. Anything else leaves it open. A step_max of 0 is no limit. */
-static int find_type(esdb *db, struct esdb_text type, uint64_t step_max) {
-    struct esdb_query q = query_of_all();
-    struct esdb_event e;
-
-    q.types = &type;
-    q.type_count = 1;
-    q.step_max = step_max;
-
-    esdb_cursor *cursor = open_newest(db, &q);
-    const int rc = cursor ? next_silently(cursor, &e) : ESDB_EUNAVAILABLE;
-
-    esdb_cursor_close(cursor);
-    return rc;
-}
-
-static void suggest_type(esdb *db, struct esdb_text type) {
-    struct es_nearest_name nearest = {.given = type};
-    struct esdb_query all = query_of_all();
-
-    if (!has_wildcard(type) && find_type(db, type, EVENTS_MAX) == ESDB_END && find_nearest(db, &all, type_of, &nearest))
-        es_hint("no event has the type %s; did you mean %s?", ES_SHELL_TEXT(type), ES_SHELL_WORD(nearest.name));
-}
-
-void cmd_suggest_types(esdb *db, const struct esdb_query *q) {
-    if (!es_is_watched() || !may_read_all() || q->flags & (ESDB_INVERT | ESDB_UPCAST))
-        return;
-    for (const struct cmd_given *g = cmd_first("type"); g; g = cmd_next(g))
-        suggest_type(db, fmt_text(g->value));
-}
-
-static void suggest_category(esdb *db, struct esdb_text pattern) {
+/* For patterns like orders-* and ngnix*. */
+static void hint_at_pattern(esdb *db, struct esdb_text pattern) {
+    const struct esdb_query all = cmd_query_of_all();
+    struct prefix_search search = {.ending = fmt_text_ends(pattern, "-*") ? "-*" : "*"};
     char suggested[ES_NEAREST_NAME_MAX + sizeof "-*"];
-    struct esdb_query all = query_of_all();
 
-    if (!fmt_text_ends(pattern, "-*"))
+    if (!fmt_text_ends(pattern, "*"))
         return;
-
-    struct es_nearest_name nearest = {.given = {pattern.at, pattern.len - FMT_LEN("-*")}};
-
-    if (has_wildcard(nearest.given) || !find_nearest(db, &all, category_of, &nearest))
+    search.similar.given = (struct esdb_text){pattern.at, pattern.len - strlen(search.ending)};
+    if (has_wildcard(search.similar.given) || !matches_no_stream(db, pattern))
         return;
-    snprintf(suggested, sizeof suggested, "%s-*", nearest.name);
+    cmd_sample(db, &all, offer_category, &search);
+    if (!search.similar.name[0])
+        return;
+    snprintf(suggested, sizeof suggested, "%s%s", search.similar.name, search.ending);
     es_hint("did you mean %s?", ES_SHELL_WORD(suggested));
+    has_suggested_stream = true;
 }
 
-/* ---- filters that work differently in other programs ---- */
+static void hint_at_streams(esdb *db, bool awaits_streams) {
+    const struct esdb_query *given = cmd_selection();
 
-static bool greps_for_pattern(void) {
-    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
-        if (strpbrk(g->value, "|*^$\\") || strstr(g->value, ".+") || strstr(g->value, "0-9") || strstr(g->value, "a-z"))
-            return true;
-    return false;
+    if (!cmd_may_read_all() || given->flags & ESDB_REGEX)
+        return;
+    for (size_t i = 0; i < given->stream_count; i++)
+        if (!(given->flags & ESDB_LITERAL) && has_wildcard(given->streams[i]))
+            hint_at_pattern(db, given->streams[i]);
+        else if (awaits_streams)
+            hint_at_awaited_stream(db, given->streams[i]);
 }
 
-static bool greps_for_line_break(void) {
-    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
-        if (strchr(g->value, '\n'))
-            return true;
-    return false;
+/* ---- types ---- */
+
+/* Results as for cmd_find_any_event(). A step_max of 0 is no limit. */
+static int find_type(esdb *db, struct esdb_query streams, struct esdb_text type, uint64_t step_max) {
+    streams.types = &type;
+    streams.type_count = 1;
+    streams.step_max = step_max;
+    return cmd_find_any_event(db, &streams);
 }
 
-static bool has_joined_types;
+/* An index of types may know more than the sample. */
+static void hint_at_type(esdb *db, const struct esdb_query *sampled, struct esdb_text type,
+                         const struct cmd_type_evidence *seen) {
+    if (seen->exists || !seen->similar.name[0] || has_wildcard(type))
+        return;
+
+    const int rc = find_type(db, cmd_query_of_streams(sampled), type, CMD_SAMPLE_EVENTS);
+    const char *none = sampled->flags & ESDB_ALL ? "no event" : "in the selected streams, no event";
+
+    if (rc != 0)
+        es_hint("%s has the type %s; did you mean %s?", rc == ESDB_END ? none : "none of the sampled events",
+                ES_SHELL_TEXT(type), ES_SHELL_WORD(seen->similar.name));
+}
 
 /* Adds " --type A --type B" for the list "A,B". Returns false unless all of these types exist. */
 static bool split_types(esdb *db, const char *list, struct es_buffer *options) {
     while (*list) {
         const struct esdb_text type = {list, strcspn(list, ",")};
 
-        if (type.len == 0 || find_type(db, type, 0) != 0)
+        if (type.len == 0 || find_type(db, cmd_query_of_all(), type, 0) != 0)
             return false;
         es_buffer_printf(options, " --type %s", ES_SHELL_TEXT(type));
         list += type.len + strspn(list + type.len, ", ");
@@ -186,12 +165,13 @@ static bool split_types(esdb *db, const char *list, struct es_buffer *options) {
 
 /* This is no sample, because a script must get the same warning in a store of any size. */
 void cmd_warn_of_joined_types(esdb *db) {
-    if (has_joined_types || cmd_selection()->flags & ESDB_UPCAST || !may_read_all())
+    if (has_joined_types || cmd_selection()->flags & ESDB_UPCAST || !cmd_may_read_all())
         return;
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
         struct es_buffer options = {0};
 
-        if (g->row->id != ES_OPT_TYPE || !strchr(g->value, ',') || find_type(db, fmt_text(g->value), 0) != ESDB_END)
+        if (g->row->id != ES_OPT_TYPE || !strchr(g->value, ',') ||
+            find_type(db, cmd_query_of_all(), fmt_text(g->value), 0) != ESDB_END)
             continue;
         if (split_types(db, g->value, &options)) {
             es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "no event has the type %s; for several types, repeat the option:%.*s",
@@ -202,55 +182,30 @@ void cmd_warn_of_joined_types(esdb *db) {
     }
 }
 
-static void hint_at_list(const char *option) {
-    for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
-        if (strchr(g->value, ',')) {
-            es_hint("a comma is part of the name in --%s %s; for several, repeat the option: --%s A --%s B", option,
-                    ES_SHELL_WORD(g->value), option, option);
-            return;
+/* ---- fields, and the words that are sought in them ---- */
+
+static void add_name(struct es_buffer *b, struct esdb_text name) {
+    struct es_buffer quoted = {0};
+
+    es_put_text(&quoted, NULL, name);
+    es_buffer_add_text(b, name.len > 0 && es_jq_name_length(name) == name.len ? name : cmd_buffer_text(&quoted));
+    es_buffer_release(&quoted);
+}
+
+/* Returns the path as jq writes it. The text is valid until the buffer changes. */
+static const char *spell_path(struct es_buffer *b, const struct es_path *path) {
+    const struct esdb_text field = es_field_name(path->field);
+
+    es_buffer_printf(b, ".%.*s", (int)field.len, field.at);
+    for (const struct es_path_step *step = path->step; step < path->step + path->count; step++)
+        if (step->name.at) {
+            es_buffer_add_string(b, ".");
+            add_name(b, step->name);
+        } else {
+            es_buffer_printf(b, "[%llu]", (unsigned long long)step->index);
         }
-}
-
-static bool has_member(struct esdb_text json, struct esdb_text key) {
-    struct esdb_text value;
-
-    return json.len > 0 && *json.at == '{' && fmt_json_member(json, key, &value);
-}
-
-static esdb_cursor *open_newest_of_streams(esdb *db, const struct esdb_query *q) {
-    struct esdb_query sample = query_of_all();
-
-    sample.flags = q->flags & (ESDB_ALL | ESDB_LITERAL | ESDB_REGEX);
-    sample.streams = q->streams;
-    sample.stream_count = q->stream_count;
-    return open_newest(db, &sample);
-}
-
-/* Returns whether the newest events of the query's streams have this key in their data, and none in its metadata. */
-static bool is_only_in_data(esdb *db, const struct esdb_query *q, struct esdb_text key) {
-    esdb_cursor *cursor = open_newest_of_streams(db, q);
-    bool is_in_data = false, is_in_metadata = false;
-    struct esdb_event e;
-
-    for (int n = 0; cursor && !is_in_metadata && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++) {
-        is_in_data |= !e.binary && has_member(e.data, key);
-        is_in_metadata = has_member(e.metadata, key);
-    }
-    esdb_cursor_close(cursor);
-    return is_in_data && !is_in_metadata;
-}
-
-bool cmd_has_raised_times(esdb *db, const struct esdb_query *q, uint64_t least_us) {
-    esdb_cursor *cursor = open_newest_of_streams(db, q);
-    bool is_raised = false;
-    struct esdb_event e;
-    uint64_t original_us;
-
-    for (int n = 0; cursor && !is_raised && n < EVENTS_MAX && next_silently(cursor, &e) == 0; n++)
-        is_raised = fmt_text_begins(e.metadata, "{") && es_json_number(e.metadata, "original_epoch_us", &original_us) &&
-                    original_us <= e.epoch_us && e.epoch_us - original_us >= least_us;
-    esdb_cursor_close(cursor);
-    return is_raised;
+    es_buffer_add(b, "", 1);
+    return cmd_buffer_text(b).at;
 }
 
 static bool prints_states(void) {
@@ -261,10 +216,7 @@ static bool prints_states(void) {
 static void hint_at_data(struct esdb_where where) {
     struct es_buffer key = {0}, value = {0}, condition = {0}, choice = {0};
 
-    if (es_jq_name_length(where.key) == where.key.len)
-        es_buffer_add_text(&key, where.key);
-    else
-        es_put_text(&key, NULL, where.key);
+    add_name(&key, where.key);
     es_put_text(&value, NULL, where.value);
     es_buffer_printf(&condition, ".data.%.*s? | tostring == %.*s", (int)key.len, cmd_buffer_text(&key).at,
                      (int)value.len, cmd_buffer_text(&value).at);
@@ -284,22 +236,169 @@ static void hint_at_data(struct esdb_where where) {
     es_buffer_release(&condition);
 }
 
-void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
-    if (!es_is_watched() || q->flags & ESDB_INVERT)
+/* A condition like .data.userId // .data.user_id allows for both spellings. */
+static bool is_alternative(const struct cmd_named_field *field, const struct es_path *other) {
+    for (size_t i = 0; field->use == CMD_IN_SELECT && i < question.field_count; i++)
+        if (question.fields[i].use == CMD_IN_SELECT && cmd_is_same_path(&question.fields[i].path, other))
+            return true;
+    return false;
+}
+
+/* Returns whether the field is in doubt, and then sets the path that was probably meant. */
+static bool find_meant_path(size_t i, struct es_path *meant) {
+    const struct cmd_named_field *field = &question.fields[i];
+    const struct cmd_field_evidence *seen = &evidence.fields[i];
+
+    if (seen->exists || !(seen->is_in_other_part || seen->similar.name[0]))
+        return false;
+    *meant = seen->is_in_other_part ? cmd_path_in_other_part(&field->path) : field->path;
+    if (!seen->is_in_other_part)
+        meant->step[seen->steps_found].name = fmt_text(seen->similar.name);
+    return !is_alternative(field, meant);
+}
+
+/* Two options may name the same field. */
+static bool was_doubted_before(size_t i) {
+    struct es_path meant;
+
+    for (size_t earlier = 0; earlier < i; earlier++)
+        if (cmd_is_same_path(&question.fields[earlier].path, &question.fields[i].path) &&
+            find_meant_path(earlier, &meant))
+            return true;
+    return false;
+}
+
+static void hint_at_field(size_t i) {
+    const struct cmd_named_field *field = &question.fields[i];
+    struct es_buffer given = {0}, advised = {0};
+    struct es_path meant;
+
+    if (!find_meant_path(i, &meant) || was_doubted_before(i))
         return;
-    if (greps_for_pattern() && !cmd_has("extended-regexp"))
+    if (field->use != CMD_IN_WHERE)
+        es_hint("none of the sampled events has %s; did you mean %s?", spell_path(&given, &field->path),
+                spell_path(&advised, &meant));
+    else if (meant.field == ES_FIELD_DATA)
+        hint_at_data((struct esdb_where){field->path.step[0].name, field->value});
+    else
+        es_hint("none of the sampled events has the key %s in its metadata; did you mean %s?",
+                ES_SHELL_TEXT(field->path.step[0].name), ES_SHELL_TEXT(meant.step[0].name));
+    es_buffer_release(&given);
+    es_buffer_release(&advised);
+}
+
+/* An import with --map type=.level leaves the level only in the type. serve/page/warnings.js knows the end of this text. */
+static void hint_at_word(const struct cmd_sought_word *word, const struct cmd_word_evidence *seen) {
+    struct es_buffer place = {0};
+    struct es_path meant;
+
+    if (seen->is_in_field || !seen->type[0] || find_meant_path(word->field, &meant))
+        return;
+    es_hint("%s is a type, and none of the sampled events has it in %s; to select by type, use %s%s",
+            ES_SHELL_WORD(seen->type), spell_path(&place, &question.fields[word->field].path),
+            cmd_client_variable("ROUTE") ? "type=" : "--type ", ES_SHELL_WORD(seen->type));
+    es_buffer_release(&place);
+}
+
+/* ---- filters that work differently in other programs ---- */
+
+static bool greps_for_pattern(void) {
+    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
+        if (strpbrk(g->value, "|*^$\\") || strstr(g->value, ".+") || strstr(g->value, "0-9") || strstr(g->value, "a-z"))
+            return true;
+    return false;
+}
+
+static bool greps_for_line_break(void) {
+    for (const struct cmd_given *g = cmd_first("grep"); g; g = cmd_next(g))
+        if (strchr(g->value, '\n'))
+            return true;
+    return false;
+}
+
+static void hint_at_list(const char *option) {
+    for (const struct cmd_given *g = cmd_first(option); g; g = cmd_next(g))
+        if (strchr(g->value, ',')) {
+            es_hint("a comma is part of the name in --%s %s; for several, repeat the option: --%s A --%s B", option,
+                    ES_SHELL_WORD(g->value), option, option);
+            return;
+        }
+}
+
+static void hint_at_syntax(const struct esdb_query *q) {
+    const bool is_search_of_page = q->limit == 0 && cmd_client_variable("ROUTE"); /* it has no such options */
+
+    if (!is_search_of_page && greps_for_pattern() && !cmd_has("extended-regexp"))
         es_hint("--grep finds plain text; for a regular expression, add -E");
-    if (greps_for_line_break())
+    if (!is_search_of_page && greps_for_line_break())
         es_hint("a line break is part of the text of --grep; for several texts, repeat the option: --grep A --grep B");
     if (!has_joined_types)
         hint_at_list("type");
     hint_at_list("tag");
-    for (size_t i = 0; i < q->where_count; i++)
-        if (is_only_in_data(db, q, q->where[i].key))
-            hint_at_data(q->where[i]);
-    if (!may_read_all())
+}
+
+/* ---- the check ---- */
+
+enum answer { HAS_EVENTS, IS_EMPTY, IS_OPEN };
+
+static bool examine(void *context, const struct esdb_event *e) {
+    (void)context;
+    return cmd_gather_evidence(&evidence, &question, e);
+}
+
+/* Returns the query whose streams were sampled. If its own are misspelt, the others may show which type was meant. */
+static struct esdb_query take_sample(esdb *db, const struct esdb_query *q) {
+    const struct esdb_query all = cmd_query_of_all(), own = cmd_query_of_streams(q);
+
+    if (question.type_count == 0 && question.field_count == 0)
+        return own;
+    cmd_sample(db, q, examine, NULL);
+    if (evidence.events > 0 || !has_suggested_stream || q->flags & ESDB_UPCAST)
+        return own;
+    question.field_count = question.word_count = 0; /* only types are common to a store */
+    cmd_sample(db, &all, examine, NULL);
+    return all;
+}
+
+static void check_names(esdb *db, const struct esdb_query *q, enum answer answer) {
+    const bool checks_filters = answer != HAS_EVENTS && !(q->flags & ESDB_INVERT);
+
+    if (!es_is_watched() || is_checked)
         return;
-    for (size_t i = 0; i < q->stream_count && !(q->flags & (ESDB_LITERAL | ESDB_REGEX)); i++)
-        suggest_category(db, q->streams[i]);
-    cmd_suggest_types(db, q);
+    is_checked = true;
+    cmd_question_add_columns(&question);
+    if (checks_filters)
+        cmd_question_add_filters(&question);
+    if (checks_filters && answer == IS_EMPTY)
+        hint_at_syntax(q);
+    if (answer != HAS_EVENTS)
+        hint_at_streams(db, answer == IS_OPEN && !has_suggested_stream);
+
+    const struct esdb_query sampled = take_sample(db, q);
+
+    for (size_t i = 0; i < question.type_count; i++)
+        hint_at_type(db, &sampled, question.types[i], &evidence.types[i]);
+    for (size_t i = 0; i < question.field_count; i++)
+        hint_at_field(i);
+    for (size_t i = 0; i < question.word_count; i++)
+        hint_at_word(&question.words[i], &evidence.words[i]);
+}
+
+void cmd_note_found_event(const struct esdb_event *e) {
+    if (!es_is_watched())
+        return;
+    cmd_question_add_columns(&question);
+    examine(NULL, e);
+}
+
+void cmd_suggest_for_found(esdb *db, const struct esdb_query *q) {
+    check_names(db, q, HAS_EVENTS);
+}
+
+void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
+    check_names(db, q, IS_EMPTY);
+}
+
+void cmd_suggest_types(esdb *db, const struct esdb_query *q) {
+    check_names(db, q, IS_OPEN);
 }

@@ -1,25 +1,26 @@
-/* misspelt.h: hints at what may have been meant by a name or a filter that selects nothing.
+/* misspelt.h: the one check of the names in a question: its streams, types and fields.
  *
- * Names are sought in the whole store, so they are suggested only to a client that may read all streams. Errors end the search
- * in silence. */
+ * A person gets a hint if a sample (sample.h) lacks a name of the question (question.h), and shows what was probably meant
+ * (evidence.h). The names in filters are checked unless events were found, and those of --fields always. A command is checked once. */
 #ifndef CMD_SELECT_MISSPELT_H
 #define CMD_SELECT_MISSPELT_H
 
 #include "libcore/esdb.h"
 
-/* For a stream that does not exist. */
-void cmd_suggest_stream(esdb *db, struct esdb_text name);
-
-/* For a query that found no event: examines its filters, and its patterns of the form CATEGORY-*. */
+/* For a query that found no event. */
 void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q);
 
-/* Examines only the types, for a follower, whose answer is never complete. */
+/* For a query that found events. The sample may lack the first of them, so pass that in before, if it is at hand. */
+void cmd_note_found_event(const struct esdb_event *e);
+void cmd_suggest_for_found(esdb *db, const struct esdb_query *q);
+
+/* For a follower or a new subscription, whose answer is never complete, and whose streams need not exist yet. */
 void cmd_suggest_types(esdb *db, const struct esdb_query *q);
+
+/* For a stream that was just reported as missing. */
+void cmd_suggest_stream(esdb *db, struct esdb_text name);
 
 /* Warns everybody of --type A,B if the store has events of each of these types, and none of the type "A,B". */
 void cmd_warn_of_joined_types(esdb *db);
-
-/* Returns whether --raise-times has raised any of the newest events of the query's streams by at least so much. */
-bool cmd_has_raised_times(esdb *db, const struct esdb_query *q, uint64_t least_us);
 
 #endif

@@ -7,9 +7,10 @@
 
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
-#include "cmd/select/misspelt.h"
 #include "cmd/select/own_time.h"
 #include "cmd/select/query_options.h"
+#include "cmd/select/sample.h"
+#include "format/text/json_path.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
@@ -17,7 +18,6 @@
 #include "libcore/filter/syntax/named_field.h"
 #include "libcore/ops/reader_checks.h"
 
-#define EVENTS_MAX 20000 /* that the search for the first event looks at */
 #define BANNER_LINES_MAX 10
 
 /* How a command uses time. */
@@ -92,7 +92,7 @@ static int sample(esdb *db, struct esdb_query q, unsigned banner_lines, struct c
 
     q.flags &= ~(unsigned)ESDB_REVERSE;
     q.limit = banner_lines + 1;
-    q.step_max = EVENTS_MAX;
+    q.step_max = CMD_SAMPLE_EVENTS;
 
     int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
 
@@ -132,6 +132,31 @@ static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
            !es_has_removed_until(db, epoch_us + CMD_DAY_US);
 }
 
+struct raise_search {
+    uint64_t least_us;
+    bool is_found;
+};
+
+static bool seek_raise(void *context, const struct esdb_event *e) {
+    struct raise_search *search = context;
+    uint64_t original_us;
+
+    search->is_found = fmt_text_begins(e->metadata, "{") &&
+                       es_json_number(e->metadata, "original_epoch_us", &original_us) && original_us <= e->epoch_us &&
+                       e->epoch_us - original_us >= search->least_us;
+    return !search->is_found;
+}
+
+/* Returns whether --raise-times has raised any of the newest events of the query's streams by at least so much. */
+static bool has_raised_times(esdb *db, const struct esdb_query *q, uint64_t least_us) {
+    struct esdb_query stored = cmd_query_of_streams(q);
+    struct raise_search search = {.least_us = least_us};
+
+    stored.flags &= ~(unsigned)ESDB_UPCAST;
+    cmd_sample(db, &stored, seek_raise, &search);
+    return search.is_found;
+}
+
 /* ---- the hints ---- */
 
 /* Adds the option as it is typed into a shell, or as a parameter of a URL. */
@@ -151,8 +176,8 @@ static bool has_misleading_raise(esdb *db, const struct esdb_query *q, const str
         if (strstr(g->value, "original_epoch_us"))
             return false;
     if (has_log_time(q))
-        return u->is_empty && cmd_has_raised_times(db, q, 0);
-    return cmd_has_raised_times(db, q, u->bound ? 0 : CMD_DAY_US);
+        return u->is_empty && has_raised_times(db, q, 0);
+    return has_raised_times(db, q, u->bound ? 0 : CMD_DAY_US);
 }
 
 /* Events whose time was not raised have only .epoch_us. */
@@ -193,7 +218,7 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct 
 }
 
 static void hint_once(esdb *db, const struct esdb_query *q, const struct use *u) {
-    if (is_done || !u->remedy)
+    if (is_done || !u->remedy || !cmd_may_read_selection())
         return;
     is_done = true;
     if (has_misleading_raise(db, q, u))
