@@ -151,6 +151,7 @@ static void check_count_by(struct answer *a) {
     cmd_count_by_rank(a->tally);
     if (es_tally_uses_time(a->tally))
         cmd_select_counts_by_period();
+    cmd_note_tally(a->tally);
 }
 
 static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args) {
@@ -436,7 +437,6 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     failed = report_select(stored, merged);
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(stored);
-    cmd_count_by_end(a->tally);
     cmd_top_events_end();
     return status != 0 ? status : failed;
 }
@@ -539,6 +539,7 @@ int main(int argc, char **argv) {
         cmd_hint_at_names(db, &q, a.count);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */
         status = cmd_finish_warnings(0) == 0 ? ES_EXIT_NOT_FOUND : ES_EXIT_INCOMPLETE;
+    cmd_count_by_end(a.tally);
     cmd_leave_store(db);
     return cmd_finish(cmd_seen_end(status));
 }

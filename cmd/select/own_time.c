@@ -28,13 +28,20 @@ struct candidate {
     unsigned depth;
     struct esdb_text value;
     enum form form;
+    bool has_zone; /* or is a Unix time */
+    uint64_t logged_us;
+};
+
+struct choice {
+    struct candidate best;
+    struct cmd_own_time found;
 };
 
 struct search {
     const struct esdb_event *e;
-    struct cmd_own_time found;
-    struct candidate best; /* the old time that was found */
-    bool has_near_time;
+    struct choice recent, old;
+    bool has_near_time; /* within a day of the append */
+    bool may_be_prompt; /* one of those has a time of day, and is not certainly an hour earlier */
     unsigned members;
 };
 
@@ -71,43 +78,55 @@ static bool is_better(const struct candidate *a, const struct candidate *b) {
     return a->value.len < b->value.len;
 }
 
-/* Reads the value at the path as --log-time would. */
-static enum form read_time(const struct esdb_event *e, const char *path, struct esdb_text value, uint64_t *logged_us) {
+/* Completes the candidate by reading the value at the path as --log-time would. */
+static void read_time(const struct esdb_event *e, const char *path, struct candidate *c) {
     const struct esdb_text text = fmt_text(path);
     struct es_buffer json = {0};
     struct es_log_time *t = NULL;
-    enum form form = NO_TIME;
 
     es_log_time_put(&json, &text, 1, fmt_text(NULL), false, 0, UINT64_MAX);
     if (es_log_time_open(cmd_buffer_text(&json), &t, NULL) == 0) {
         if (cmd_was_given("parse"))
             es_log_time_follow_line(t);
-        if (es_logged_is_found(es_log_time_read(t, e, logged_us)))
-            form = es_log_time_is_date_alone(t, e) ? DATE : es_shows_clock(value) ? DATE_AND_CLOCK : NUMBER;
+        if (es_logged_is_found(es_log_time_read(t, e, &c->logged_us)))
+            c->form = es_log_time_is_date_alone(t, e) ? DATE : es_shows_clock(c->value) ? DATE_AND_CLOCK : NUMBER;
+        c->has_zone = !es_log_time_has_assumed_zone(t);
     }
     es_log_time_close(t);
     es_buffer_release(&json);
-    return form;
+}
+
+static void offer(struct choice *choice, const char *path, const struct candidate *c) {
+    const bool is_credible = c->is_named || c->form == DATE_AND_CLOCK;
+
+    if (!is_credible || (choice->best.form != NO_TIME && !is_better(c, &choice->best)))
+        return;
+    choice->best = *c;
+    choice->found.is_date_alone = c->form == DATE;
+    choice->found.logged_us = c->logged_us;
+    snprintf(choice->found.path, sizeof choice->found.path, "%s", path);
 }
 
 static void try_path(struct search *s, const char *path, struct candidate c) {
-    uint64_t logged_us;
+    const uint64_t appended_us = s->e->epoch_us;
 
-    c.form = read_time(s->e, path, c.value, &logged_us);
+    read_time(s->e, path, &c);
+    if (c.form == NO_TIME || c.logged_us > appended_us + CMD_DAY_US)
+        return;
 
     const uint64_t length_us = c.form == DATE ? CMD_DAY_US : 0;
-    const bool is_credible = c.is_named || c.form == DATE_AND_CLOCK;
 
-    if (c.form == NO_TIME || logged_us > s->e->epoch_us + CMD_DAY_US)
+    if (c.logged_us + length_us + CMD_DAY_US < appended_us) {
+        offer(&s->old, path, &c);
         return;
-    if (logged_us + length_us + CMD_DAY_US >= s->e->epoch_us) {
-        s->has_near_time = true;
-    } else if (is_credible && (s->best.form == NO_TIME || is_better(&c, &s->best))) {
-        s->best = c;
-        s->found.is_date_alone = c.form == DATE;
-        s->found.logged_us = logged_us;
-        snprintf(s->found.path, sizeof s->found.path, "%s", path);
     }
+    s->has_near_time = true;
+    if (c.form == DATE)
+        return;
+    if (c.has_zone && c.logged_us + CMD_HOUR_US < appended_us)
+        offer(&s->recent, path, &c);
+    else
+        s->may_be_prompt = true;
 }
 
 /* Returns a key, which has its quotes, as a step of a path. */
@@ -118,7 +137,7 @@ static struct esdb_text step_of(struct esdb_text key) {
 }
 
 static void try_members(struct search *s, const char *parent, struct esdb_text object, unsigned depth) {
-    char path[sizeof s->found.path];
+    char path[CMD_TIME_PATH_ROOM];
     struct esdb_text key, value;
     struct fmt_json_walk walk;
 
@@ -136,15 +155,22 @@ static void try_members(struct search *s, const char *parent, struct esdb_text o
 }
 
 struct cmd_own_time cmd_find_own_time(const struct esdb_event *e) {
-    struct search s = {.e = e, .found.appended_us = e->epoch_us};
+    struct search s = {.e = e};
+    struct cmd_own_time own = {0};
 
     /* A line of text needs no name, unless it is only a number. */
     try_path(&s, ".data", (struct candidate){.is_named = !is_number(e->data), .value = e->data});
     if (!e->binary && fmt_text_begins(e->data, "{"))
         try_members(&s, ".data", e->data, 1);
-    if (s.has_near_time)
-        s.found.kind = CMD_OWN_TIME_IS_NEAR;
-    else if (s.best.form != NO_TIME)
-        s.found.kind = CMD_OWN_TIME_IS_OLD;
-    return s.found;
+    if (s.recent.best.form != NO_TIME && !s.may_be_prompt) {
+        own = s.recent.found;
+        own.kind = CMD_OWN_TIME_IS_RECENT;
+    } else if (s.has_near_time) {
+        own.kind = CMD_OWN_TIME_IS_NEAR;
+    } else if (s.old.best.form != NO_TIME) {
+        own = s.old.found;
+        own.kind = CMD_OWN_TIME_IS_OLD;
+    }
+    own.appended_us = e->epoch_us;
+    return own;
 }

@@ -16,6 +16,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/named_field.h"
+#include "libcore/fold/tally.h"
 #include "libcore/ops/reader_checks.h"
 
 #define BANNER_LINES_MAX 10
@@ -30,6 +31,7 @@ struct use {
 };
 
 static struct cmd_own_time first;
+static const esdb_tally *tally;
 static bool has_first, is_done;
 
 /* ---- the command ---- */
@@ -106,29 +108,48 @@ static int sample(esdb *db, struct esdb_query q, unsigned banner_lines, struct c
     return rc;
 }
 
-/* In an empty result, the first event is the one that the range has missed, if it was logged before the end of that range. */
-static struct cmd_own_time own_time_of_first(esdb *db, const struct esdb_query *q, const struct use *u) {
-    struct cmd_own_time own = first;
+void cmd_note_tally(const esdb_tally *t) {
+    tally = t;
+}
+
+/* Returns whether a selected event was logged before the range, or in another period than that of its append. */
+static bool is_misplaced(const struct cmd_own_time *own, const struct esdb_query *q) {
+    return own->logged_us < q->since_us || (tally && es_tally_separates_times(tally, own->logged_us, own->appended_us));
+}
+
+/* Examines the first event after the range. Its time counts as earlier only if it is before the end of that range. */
+static struct cmd_own_time own_time_of_missed(esdb *db, const struct esdb_query *q, uint64_t end_us) {
+    struct cmd_own_time own = {0};
     struct esdb_query later = *q;
 
-    if (has_first || (!u->is_empty && sample(db, *q, BANNER_LINES_MAX, &own) != ESDB_END) || u->end_us == UINT64_MAX)
-        return own;
-    later.since_us = u->end_us;
+    later.since_us = end_us;
     later.until_us = later.as_of = UINT64_MAX;
-    if (sample(db, later, BANNER_LINES_MAX, &own) == 0 &&
-        (own.kind != CMD_OWN_TIME_IS_OLD || own.logged_us > u->end_us))
-        own.kind = CMD_NO_OWN_TIME;
+    if (end_us < UINT64_MAX && sample(db, later, BANNER_LINES_MAX, &own) == 0 && own.logged_us > end_us)
+        own.kind = own.kind == CMD_OWN_TIME_IS_RECENT ? CMD_OWN_TIME_IS_NEAR : CMD_NO_OWN_TIME;
+    return own;
+}
+
+/* Examines the first event of the result, or else the one that the range has missed. A recent time that changes nothing counts
+ * as a near one. */
+static struct cmd_own_time own_time_of_first(esdb *db, const struct esdb_query *q, const struct use *u) {
+    struct cmd_own_time own = first;
+
+    if (!has_first && (u->is_empty || sample(db, *q, BANNER_LINES_MAX, &own) == ESDB_END))
+        return own_time_of_missed(db, q, u->end_us);
+    if (own.kind != CMD_OWN_TIME_IS_RECENT || is_misplaced(&own, q))
+        return own;
+    own = own_time_of_missed(db, q, u->end_us);
+    if (own.kind == CMD_NO_OWN_TIME)
+        own.kind = CMD_OWN_TIME_IS_NEAR;
     return own;
 }
 
 /* The day of the first event does not count, because a date alone means its midnight. */
-static bool is_before_first_event(esdb *db, uint64_t epoch_us) {
+static bool is_before_first_event(esdb *db, const struct esdb_query *q, uint64_t epoch_us) {
+    const struct esdb_query readable = cmd_may_read_all() ? cmd_query_of_all() : cmd_query_of_streams(q);
     struct cmd_own_time oldest;
-    struct esdb_query all;
 
-    esdb_query_init(&all);
-    all.flags |= ESDB_ALL;
-    return sample(db, all, 0, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
+    return sample(db, readable, 0, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
            !es_has_removed_until(db, epoch_us + CMD_DAY_US);
 }
 
@@ -193,27 +214,29 @@ static void hint_at_raised_times(const struct use *u) {
 
 static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct use *u) {
     const struct cmd_own_time own = own_time_of_first(db, q, u);
-    const bool is_old = own.kind == CMD_OWN_TIME_IS_OLD;
+    const bool is_earlier = own.kind == CMD_OWN_TIME_IS_RECENT || own.kind == CMD_OWN_TIME_IS_OLD;
     struct es_buffer option = {0};
-    const char *caveat = is_old && own.is_date_alone
+    const char *caveat = is_earlier && own.is_date_alone
                              ? "; the following path has only days, so each event would count as 00:00 of its day"
                              : "";
     char reason[120];
 
-    if (own.kind != CMD_OWN_TIME_IS_NEAR && u->bound && !reads_archives() && is_before_first_event(db, u->bound_us)) {
+    if (own.kind != CMD_OWN_TIME_IS_NEAR && u->bound && !reads_archives() &&
+        is_before_first_event(db, q, u->bound_us)) {
         snprintf(reason, sizeof reason, "%s is before the first event was appended", ES_ADVICE(u->bound));
-    } else if (is_old) {
-        const uint64_t days = (own.appended_us - own.logged_us) / CMD_DAY_US;
+    } else if (is_earlier) {
+        const bool is_old = own.kind == CMD_OWN_TIME_IS_OLD;
+        const uint64_t count = (own.appended_us - own.logged_us) / (is_old ? CMD_DAY_US : CMD_HOUR_US);
 
         snprintf(reason, sizeof reason,
-                 "times are those of the append, but one of the first events holds a time %" PRIu64 " day%s earlier",
-                 days, days == 1 ? "" : "s");
+                 "times are those of the append, but one of the first events holds a time %" PRIu64 " %s%s earlier",
+                 count, is_old ? "day" : "hour", count == 1 ? "" : "s");
     } else {
         return;
     }
-    add_option(&option, is_old ? own.path : ".data");
+    add_option(&option, is_earlier ? own.path : ".data");
     es_hint("%s%s; for the time in the log itself, %s %.*s%s", reason, caveat, ES_ADVICE(u->remedy), (int)option.len,
-            cmd_buffer_text(&option).at, is_old ? "" : ", or a path such as .data.time");
+            cmd_buffer_text(&option).at, is_earlier ? "" : ", or a path such as .data.time");
     es_buffer_release(&option);
 }
 

@@ -9,6 +9,9 @@
 /* Takes note of the first event of the result. Without it, cmd_hint_at_times() looks for the oldest one itself. */
 void cmd_note_first_event(const struct esdb_event *e);
 
+/* Names the tally whose periods the events are counted by, if any. It must stay open until the hint has been given. */
+void cmd_note_tally(const esdb_tally *t);
+
 /* For a tool with --log-time, once its result is known to be empty or not. */
 void cmd_hint_at_times(esdb *db, const struct esdb_query *q, bool is_empty);
 

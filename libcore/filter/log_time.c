@@ -327,6 +327,10 @@ bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e
     return es_logged_is_found(es_log_time_read(t, e, &ignored)) && t->offsets.has_date_alone;
 }
 
+bool es_log_time_has_assumed_zone(const struct es_log_time *t) {
+    return t->offsets.has_local_time;
+}
+
 bool es_log_time_is_before_bounds(const struct es_log_time *t, uint64_t epoch_us) {
     return epoch_us < t->since_us;
 }

@@ -68,6 +68,9 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 /* Returns whether the time of this event, or of one that was read before, is a date without a time of day. */
 bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e);
 
+/* Returns whether a time that was read had no zone, and was taken as local. A Unix time needs none. */
+bool es_log_time_has_assumed_zone(const struct es_log_time *t);
+
 bool es_log_time_is_before_bounds(const struct es_log_time *t, uint64_t epoch_us);
 bool es_log_time_is_in_bounds(const struct es_log_time *t, uint64_t epoch_us);
 

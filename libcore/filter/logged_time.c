@@ -188,6 +188,8 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
         offsets->has_date_alone = true;
     if (!s->has_offset)
         take_certain_zone(s);
+    if (!s->has_offset && !offsets->has_local_time)
+        offsets->has_local_time = true;
     if (!s->has_offset && !offsets->foreign_zone &&
         es_begins_with_other_place((struct esdb_text){s->at, (size_t)(s->end - s->at)}))
         offsets->foreign_zone = "a named zone";

@@ -11,6 +11,7 @@ struct es_offset_cache {
     _Atomic uint64_t slots[ES_OFFSET_SLOTS]; /* the number of a minute in the upper half, its offset in the lower one */
     const char *_Atomic foreign_zone;        /* the first zone that contradicted the local one; static */
     _Atomic bool has_date_alone;             /* one without a time of day was read */
+    _Atomic bool has_local_time;             /* one without a zone was read */
     _Atomic bool lacks_local_zone;           /* one could not be read, because TZ names no known zone */
 
     /* When the clocks go back, a local time occurs twice. That matters if a range has only one of the two. */

@@ -122,6 +122,13 @@ void esdb_tally_close(esdb_tally *t) {
     free(t);
 }
 
+bool es_tally_separates_times(const esdb_tally *t, uint64_t one_us, uint64_t other_us) {
+    for (size_t i = 0; i < t->plan.parts; i++)
+        if (t->plan.part[i].kind == ES_PART_TIME && !es_tally_is_same_period(&t->plan.part[i].period, one_us, other_us))
+            return true;
+    return false;
+}
+
 bool es_tally_uses_time(const esdb_tally *t) {
     for (size_t i = 0; i < t->plan.statistics; i++)
         if (t->plan.statistic[i].is_time)

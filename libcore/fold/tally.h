@@ -10,6 +10,9 @@
 /* Returns whether a part of the key is a period of time, such as `hour`, or a statistic is of `time`. */
 bool es_tally_uses_time(const esdb_tally *t);
 
+/* Returns whether a period of the key puts the two times into different groups. */
+bool es_tally_separates_times(const esdb_tally *t, uint64_t one_us, uint64_t other_us);
+
 /* Makes those use the log's own time. Call before the first event. `log_time` is borrowed, and may be NULL. */
 void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time);
 

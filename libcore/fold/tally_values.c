@@ -111,6 +111,13 @@ static size_t print_period(const struct es_tally_period *p, time_t seconds, char
     return es_strftime(out, room, p->format, &tm);
 }
 
+bool es_tally_is_same_period(const struct es_tally_period *p, uint64_t one_us, uint64_t other_us) {
+    struct es_time_text one = {0}, other = {0};
+    print_period(p, (time_t)(one_us / 1000000), one.text, sizeof one.text);
+    print_period(p, (time_t)(other_us / 1000000), other.text, sizeof other.text);
+    return strcmp(one.text, other.text) == 0;
+}
+
 static int put_time(struct es_buffer *key, const struct es_tally_period *p, struct es_time_text *t, uint64_t epoch_us) {
     if (t->len == 0 || epoch_us - t->begin_us >= p->step_us) {
         t->begin_us = epoch_us - epoch_us % p->step_us;

@@ -66,6 +66,8 @@ static inline struct es_tally_key es_tally_next_key(struct esdb_text *rest) {
 /* Takes the part of a key at *at. */
 struct esdb_text es_tally_next_part(const unsigned char **at, char *kind);
 
+bool es_tally_is_same_period(const struct es_tally_period *p, uint64_t one_us, uint64_t other_us);
+
 /* What a thread keeps between events. All zero at first. */
 struct es_tally_cache {
     struct es_time_text { /* the text of a period, which holds for one step of it */

@@ -141,6 +141,34 @@ EOF
     done
 }
 
+@test "a log of today gets the hint if its times have a zone, and lie on the other side of a bound or period" {
+    export TZ=UTC
+    local age
+    for age in '330 minutes' '90 minutes' '30 minutes'; do
+        printf '{"ts":"%s","day":"%s"}\n' "$(ago "$age")" "$(ago "$age" %F)" >>zoned.log
+        printf '{"ts":%s}\n' "$(ago "$age" %s)" >>unix.log
+        printf '{"ts":"%s"}\n' "$(ago "$age" '%F %T')" >>local.log
+        printf '{"ts":"%s","started":"%s"}\n' "$(ago '50 minutes')" "$(ago "$age")" >>prompt.log
+    done
+    for log in zoned unix local prompt; do esdb-append -q --json -t Line $log <$log.log; done
+    for question in '--since -1h' '--since -3h --until -2h' '--count-by hour' '--since -9h --count-by 5min'; do
+        read -ra options <<<"$question"
+        for log in zoned unix; do
+            one_hint 'holds a time 5 hours earlier; for the time in the log itself, add --log-time .data.ts' esdb-read $log "${options[@]}"
+        done
+        assert_silent messages esdb-read local "${options[@]}"
+        assert_silent messages esdb-read prompt "${options[@]}"
+    done
+    assert_equal "$(esdb-read zoned --since -1h --count --log-time .data.ts)" 1
+    one_hint '--since and --log-time .data.ts' esdb-tail zoned --once --since -1h
+    for question in '--since -6h' '--since 2020-01-01' '--until -6h' '--until -5d' '--until +1h'; do
+        read -ra options <<<"$question"
+        assert_silent messages esdb-read zoned "${options[@]}"
+        assert_silent messages esdb-read prompt "${options[@]}"
+    done
+    TZ=NOON$(($(date -u +%-H) - 12)) assert_silent messages esdb-read zoned --count-by day # the day began 12 hours ago
+}
+
 @test "raised times get their hint wherever time is used, but a raise by moments only with a fixed bound" {
     export TZ=UTC
     esdb-append -q -t Started --no-data other
