@@ -24,7 +24,16 @@ export function fill(element, ...children) {
 export const queryOf = parameters => new URLSearchParams(Object.entries(parameters)
   .flatMap(([name, value]) => [value].flat().filter(v => v != null && v !== '').map(v => [name, v]))).toString();
 
-export const address = (view, parameters = {}) => `#/${view}?${queryOf(parameters)}`.replace(/\?$/, '');
+// A log has its own time in every list, so the address of a list keeps the last Log time, unless its parameters say otherwise.
+let keptLogTime = '';
+export const isList = view => view === 'events' || view === 'stream';
+export function keepLogTime(paths) { keptLogTime = paths; }
+
+export function address(view, parameters = {}) {
+  const kept = isList(view) && !('log-time' in parameters) && {'log-time': keptLogTime};
+  return `#/${view}?${queryOf({...parameters, ...kept})}`.replace(/\?$/, '');
+}
+
 export const link = (view, parameters, ...children) => el('a', {href: address(view, parameters)}, ...children);
 export const streamLink = name => el('a', {href: address('stream', {name}), title: visible(name)}, name);
 

@@ -54,7 +54,7 @@ export function activeFilters(view, filters) {
   });
   const {name, archives, columns, by} = filters;
   return chips.length > 0 && el('p.active', chips,
-    chips.length > 1 && el('a', {href: address(view, {name, archives, columns, by})}, 'Remove all'));
+    chips.length > 1 && el('a', {href: address(view, {name, archives, columns, by, 'log-time': ''})}, 'Remove all'));
 }
 
 // The members of the data that are shown as columns, and the one by which events are counted.

@@ -2,7 +2,7 @@
 //
 // A view is a function of its parameters and of a signal that is aborted when the user leaves it. It returns its elements at once
 // and fills them as answers come.
-import {fill} from './elements.js';
+import {address, fill, isList, keepLogTime} from './elements.js';
 import {reports, setToken, token} from './requests.js';
 import {TIME_ZONE} from './times.js';
 import {eventView} from './view_event.js';
@@ -24,11 +24,14 @@ let visit;
 
 function showView() {
   const [, name, query] = location.hash.match(/^#\/(\w+)\??(.*)/) ?? [];
-  const [view, tab] = VIEWS.get(name) ?? VIEWS.get('events');
+  const [view, tab] = VIEWS.get(name) ?? VIEWS.get('events'), parameters = Object.fromEntries(new URLSearchParams(query));
+  const logTime = new URLSearchParams(parameters.in ?? query).get('log-time') ?? '';
+  if (logTime || isList(name) || !VIEWS.has(name)) keepLogTime(logTime);
+  tabs[0].href = address('events');
   visit?.abort();
   visit = new AbortController();
   tabs.forEach((a, i) => { a.ariaCurrent = i === tab ? 'page' : null; });
-  fill($('main'), newWarningList(), view(Object.fromEntries(new URLSearchParams(query)), visit.signal));
+  fill($('main'), newWarningList(), view(parameters, visit.signal));
   $('main').focus({preventScroll: true});
   scrollTo(0, 0);
 }

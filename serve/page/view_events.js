@@ -10,7 +10,7 @@ import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
 import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
 import {epochUsOf, shortText} from './times.js';
-import {checkSelection, explainEmptySelection, showMessage} from './warnings.js';
+import {checkMembers, checkSelection, explainEmptySelection, showMessage} from './warnings.js';
 
 const ROWS = 100;
 const ROWS_AFTER = 10; // of those, from the target of a jump on
@@ -244,6 +244,7 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
   const toolbar = el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, membersForm(view, parameters),
     downloadButtons(selection, namesIn(filters.columns)));
   const checking = checkSelection(selection, more => address(view, {...parameters, ...more}), lifetime);
+  checkMembers(selection, [filters.columns, filters.by].flatMap(names => namesIn(names)), lifetime);
   if (checking) top.append(checking);
   return [...forms, summary, toolbar, rows, links];
 }

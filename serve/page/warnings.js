@@ -7,6 +7,7 @@ import {task} from './task.js';
 const LABEL = /^(hint|warning): /;
 const REMOVED = /( \([^()]*\))? \[removed-events\]$/; // with its advice, which names options
 const LOG_TIME_ADVICE = /(?<=; for [\w ]+, )[\w ]+ (log-time=[^\s,]+)/; // see cmd/select/time_hints.c
+const TYPE_ADVICE = /(?<=; to select by type, )use type=.*$/; // see cmd/select/misspelt.c
 const INVALID_INPUT = 8; // an exit status
 
 let list, rows, addressWith, hasArchives;
@@ -22,7 +23,7 @@ export const withNameOfField = text => text.replace(/^-*log-time: /, 'Log time: 
 // The page has a field in place of the server's parameter. Other options for logged times exist only in the tools.
 function inWordsOfPage(text) {
   const advice = text.match(LOG_TIME_ADVICE);
-  if (!advice) return [withNameOfField(text), /--log-time-/.test(text) && ' These are options of esdb-read.'];
+  if (!advice) return [withNameOfField(text).replace(TYPE_ADVICE, 'enter it under Type'), /--log-time-/.test(text) && ' These are options of esdb-read.'];
   const paths = new URLSearchParams(advice[1]).getAll('log-time').join(', ');
   return [text.slice(0, advice.index).replace(/^until /, 'the end of the range '), 'set Log time to ',
     addressWith ? el('a', {href: addressWith({'log-time': paths})}, paths) : paths, text.slice(advice.index + advice[0].length)];
@@ -67,7 +68,7 @@ const askingForHints = ({since, ...query}) => ({...query, [query['log-time'] ? '
 export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifetime) {
   const query = {...scope, ...tests, select: unguardedSelect || tests.select};
   [addressWith, hasArchives] = [addressOf, Boolean(scope['with-archive'])];
-  run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'day', 'no-warn': null}, signal));
+  run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'hour', 'no-warn': null}, signal));
   return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
     const problem = await ask({...query, count: true}, signal);
     if (problem?.exit_status !== INVALID_INPUT || !problem.output) return; // without a count, the condition has not run at all
@@ -76,7 +77,13 @@ export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifet
   });
 }
 
-// Asks what else a stream, a type or a key of the metadata may have meant. The search is left out, since it would take another scan.
-export function explainEmptySelection({scope, tests: {type, where}}, lifetime) {
-  run(lifetime, signal => ask({...askingForHints(scope), type, where, limit: 1, fields: 'position'}, signal));
+// These two ask which names may be wrong. They want no events, so the server only looks at a sample.
+export function explainEmptySelection({scope, tests, unguardedSelect}, lifetime) {
+  const query = {...scope, ...tests, select: unguardedSelect || tests.select};
+  run(lifetime, signal => ask({...askingForHints(query), limit: 0}, signal));
+}
+
+export function checkMembers({scope}, names, lifetime) {
+  const fields = names.map(name => `data.${name}`).join();
+  if (fields) run(lifetime, signal => ask({...askingForHints(scope), fields, limit: 0}, signal));
 }

@@ -545,6 +545,45 @@ test('the hint about an imported log sets Log time, which the list, the chart, r
   await page.shoot('bad-log-time');
 });
 
+test('Log time is kept from one view to the next, until the user removes it', async t => {
+  const store = newStore('today'), time = new Date(Date.now() - 5.5 * 3600000).toISOString();
+  append(store, [{time}], '--json', '-t', 'Line', 'app');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/events');
+  const CHIPS = '.active .chip span';
+  await page.shows(WARNINGS, /^Hint: .* 5 hours earlier; .* set Log time to \.data\.time$/);
+  await page.activate('.warnings a');
+  await page.shows(CHIPS, ['Log time: .data.time']);
+  await page.activate('nav a', 1);
+  await page.shows('h1', ['Streams']);
+  await page.activate('tbody a');
+  await page.shows(`h1, ${CHIPS}`, ['app', 'Log time: .data.time']);
+  await page.activate('tbody a');
+  await page.shows('h1', ['Line']);
+  await page.activate('nav a');
+  await page.shows(`h1, ${CHIPS}`, ['Events', 'Log time: .data.time']);
+  await page.activate('.active .chip');
+  await page.shows(CHIPS, []);
+  await page.activate(`${STREAMS} a`);
+  await page.shows(`h1, ${CHIPS}`, ['app']);
+});
+
+test('an empty list and an empty column say why, and reveal only what the token may read', async t => {
+  const store = newStore('misspelt', [event('web', 'error', {data: {status: 500}}), event('pay', 'Salary', {data: {secret: 1}})]);
+  tool('token', ['-S', store, 'trust', tool('token', ['keygen', 'misspelt.key'])]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/streams');
+  await page.activate('#open-token');
+  await page.enter('#token', tool('token', ['-S', store, 'issue', '--key', 'misspelt.key', '--allow', 'stream/read=web']));
+  for (const [filters, hint] of [
+    [{search: 'Error'}, /^Hint: error is a type, .*; to select by type, enter it under Type$/],
+    [{search: '.data.secrt or .data.staus'}, /^Hint: [^\n]* has \.data\.staus; did you mean \.data\.status\?$/],
+    [{search: 'Salary', type: 'eror'}, /^Hint: [^\n]* the type eror; did you mean error\?$/],
+    [{columns: 'secrt, stauts'}, /^Hint: [^\n]* has \.data\.stauts; did you mean \.data\.status\?$/],
+  ]) {
+    await page.goto(eventsAt(url, filters));
+    await page.shows(WARNINGS, hint);
+  }
+});
+
 test('archives are read only on request, and then for the list, the counts, an event and the download', async t => {
   const store = newStore('logs', Array.from({length: 21000}, (_, i) =>
     event('log-web', 'Line', {data: `"GET /item" request=R${i} done`, epoch_us: 17e14 + Math.floor(i / 10000) * 1000})), '--preserve');
