@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cmd/append/append_remote.h"
+#include "cmd/process/served.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/shell_word.h"
@@ -82,6 +84,19 @@ static void hint_at_id(const struct cmd_given *g) {
                 g->value, ES_SHELL_WORD(g->value));
 }
 
+/* In curl and HTTPie, KEY=@FILE reads the file. */
+static void hint_at_file(const struct cmd_given *g) {
+    int key_len = (int)strcspn(g->value, "=");
+    const char *value = g->value + key_len + 1;
+    struct stat st;
+
+    if (*value != '@' || !es_is_watched() || cmd_is_served() || stat(value + 1, &st) != 0 || !S_ISREG(st.st_mode))
+        return;
+    es_hint("the text %s is stored, and not the file; for its content, use --text %s=\"$(cat %s)\"",
+            ES_SHELL_WORD(value), ES_SHELL_TEXT(((struct esdb_text){g->value, (size_t)key_len})),
+            ES_SHELL_OPERAND(value + 1));
+}
+
 static void add_data(struct es_buffer *data, const struct cmd_given *g) {
     struct esdb_error err = {0};
     int rc = es_append_take_object(data, g->value, &err);
@@ -100,6 +115,7 @@ static void add_data(struct es_buffer *data, const struct cmd_given *g) {
     add_pair(data, g, true);
     hint_at_object(g);
     hint_at_id(g);
+    hint_at_file(g);
 }
 
 bool cmd_event_option(struct cmd_event_options *e, const struct cmd_given *g) {
