@@ -46,6 +46,10 @@ struct field {
     uint64_t min, max; /* DURATION (ms), SIZE, COUNT */
 };
 
+#define MISSING_STORE_ID                                                                                           \
+    "is missing; for an existing store, use the one that esdb-stat shows; for a new one, give all nodes the same " \
+    "UUID of your choice"
+
 #define AT(member) offsetof(struct rd_config, member)
 static const struct field top_fields[] = {
     {"node", NAME, false, AT(node), 0, 0},
@@ -323,7 +327,7 @@ static int read_mapping(struct reader *r, const struct field *fields, size_t cou
     for (size_t i = 0; i < count; i++) {
         if (fields[i].required && !(seen & (1u << i))) {
             snprintf(r->path + prefix, sizeof r->path - prefix, "%s%s", prefix ? "." : "", fields[i].name);
-            return wrong(r, "is missing");
+            return wrong(r, fields[i].kind == UUID ? MISSING_STORE_ID : "is missing");
         }
     }
     return 0;

@@ -106,7 +106,7 @@ static void test_places(void **state) {
         {"metrics: 7412\n", "metrics: must be HOST:PORT"},
         {"node: &x a\n", "anchors, aliases and tags are not allowed"},
         {"node: !!str a\n", "anchors, aliases and tags are not allowed"},
-        {"node: a\n", "store_id: is missing"},
+        {"node: a\n", "store_id: is missing; for an existing store, use the one that esdb-stat shows; for a new one"},
         {HEAD "heartbeat: 100ms\n", "etc/a.yaml:7:12: heartbeat: must be at most a quarter of election_timeout"},
         {HEAD "---\nnode: b\n", "more than one document"},
         {"node: \"a\\0b\"\n", "etc/a.yaml:1:7: node: contains a NUL byte"},
