@@ -167,6 +167,7 @@ struct cmd_own_time cmd_find_own_time(const struct esdb_event *e) {
         own.kind = CMD_OWN_TIME_IS_RECENT;
     } else if (s.has_near_time) {
         own.kind = CMD_OWN_TIME_IS_NEAR;
+        own.is_date_alone = !s.may_be_prompt;
     } else if (s.old.best.form != NO_TIME) {
         own = s.old.found;
         own.kind = CMD_OWN_TIME_IS_OLD;

@@ -24,7 +24,7 @@ struct cmd_own_time {
     uint64_t appended_us;
     uint64_t logged_us;            /* of a recent or old time */
     char path[CMD_TIME_PATH_ROOM]; /* likewise; the argument of --log-time */
-    bool is_date_alone;            /* likewise */
+    bool is_date_alone;            /* also of a near time */
 };
 
 /* Times after the append are ignored, because they cannot say when the event was logged. */

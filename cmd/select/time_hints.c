@@ -124,7 +124,11 @@ static struct cmd_own_time own_time_of_missed(esdb *db, const struct esdb_query 
 
     later.since_us = end_us;
     later.until_us = later.as_of = UINT64_MAX;
-    if (end_us < UINT64_MAX && sample(db, later, BANNER_LINES_MAX, &own) == 0 && own.logged_us > end_us)
+    if (end_us == UINT64_MAX || sample(db, later, BANNER_LINES_MAX, &own) != 0)
+        return own;
+    if (own.kind == CMD_OWN_TIME_IS_NEAR && own.is_date_alone) /* that does not show a prompt import */
+        own.kind = CMD_NO_OWN_TIME;
+    else if (own.logged_us > end_us)
         own.kind = own.kind == CMD_OWN_TIME_IS_RECENT ? CMD_OWN_TIME_IS_NEAR : CMD_NO_OWN_TIME;
     return own;
 }
