@@ -7,8 +7,8 @@
 #include "cmd/select/query_options.h"
 #include "format/text/json.h"
 #include "format/text/json_path.h"
+#include "libcore/filter/syntax/named_field.h"
 #include "libcore/filter/syntax/tree.h"
-#include "libcore/filter/union.h"
 #include "libcore/options/columns.h"
 
 #define DEPTH_MAX 100 /* of a program; bounds the stack */
@@ -151,9 +151,12 @@ static void walk_node(struct program_walk *w, const struct es_syntax *s, const s
 
 static void add_select(struct cmd_question *question, struct esdb_text program) {
     const struct es_syntax_tree tree = es_syntax_parse(es_jq_own_text(program, NULL), &question->memory);
+    const size_t earlier_words = question->word_count;
 
     if (tree.is_complete)
         walk_node(&(struct program_walk){question, NO_FIELD, 0}, tree.root, &whole_event);
+    if (es_names_field(program, "event_type")) /* any of its words may be meant as a type */
+        question->word_count = earlier_words;
 }
 
 /* ---- the other filters ---- */

@@ -81,8 +81,8 @@ is_type() { echo "error is a type, and none of the sampled events has it in $1; 
         hinted "$(lacks .data.pth .data.path)" esdb-tail nginx --until-end --fields data.pth
         hinted 'there is no stream ngnix yet; did you mean nginx?' esdb-tail ngnix --name "s$((++n))" --once
         hinted "did you mean 'nginx*'?" esdb-read 'ngnix*'
-        assert_equal "$(hints esdb-sub create "s$((++n))" nginx "${filter[@]}")" "$(is_type .data.level)"
-        assert_equal "$(hints esdb-sub create "s$((++n))" ngnix)" 'there is no stream ngnix yet; did you mean nginx?'
+        assert_equal "$(hints esdb-sub create "a$n" nginx "${filter[@]}")" "$(is_type .data.level)"
+        assert_equal "$(hints esdb-sub create "b$n" ngnix)" 'there is no stream ngnix yet; did you mean nginx?'
         assert_silent esdb-sub create "s$((++n))" ngnix
     done
 }
@@ -110,6 +110,7 @@ nginx --select '.data.exception != null'
 nginx --select '.data.ms > 500'
 nginx --select '(.data.messages // .data.message) == "x"'
 nginx --select '.event_type == "error" and .data.status == 404'
+nginx --select '.data.status == 404 and IN(.event_type; "error")'
 nginx --select '.data.staus or .data.path'
 nginx --select '[{staus: 1}][] | .staus == 2'
 nginx --grep timeout
