@@ -5,7 +5,6 @@
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "libcore/base/warning.h"
-#include "libcore/filter/union.h"
 
 #define UPCAST_EVENTS 2000       /* each of them may need jq */
 #define SAMPLE_BYTES (32u << 20) /* for large events */
@@ -35,14 +34,6 @@ struct esdb_query cmd_query_of_streams(const struct esdb_query *q) {
     return whole;
 }
 
-/* Writes a `match` that has only the pattern of --parse, if the given one has that. */
-static int keep_only_parse(struct es_pool *memory, struct esdb_text match, struct esdb_text *out) {
-    struct es_union given;
-    const int rc = es_union_parse(memory, match, &given, NULL);
-
-    return rc != 0 ? rc : es_union_write(memory, &(struct es_union){.parse = given.parse}, out, NULL);
-}
-
 void cmd_sample(esdb *db, const struct esdb_query *q, bool (*examine)(void *context, const struct esdb_event *e),
                 void *context) {
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
@@ -55,7 +46,7 @@ void cmd_sample(esdb *db, const struct esdb_query *q, bool (*examine)(void *cont
     newest.flags |= ESDB_REVERSE;
     newest.limit = q->flags & ESDB_UPCAST ? UPCAST_EVENTS : CMD_SAMPLE_EVENTS;
     newest.step_max = 2 * CMD_SAMPLE_EVENTS; /* a scan also meets the events of other streams */
-    if (cmd_may_read_selection() && keep_only_parse(&memory, q->match, &newest.match) == 0)
+    if (cmd_may_read_selection() && es_match_keep_only_parse(&memory, q->match, &newest.match) == 0)
         (void)esdb_cursor_resume(db, &newest, NULL, 0, &cursor, NULL);
     while (cursor && bytes < SAMPLE_BYTES && esdb_cursor_next(cursor, &e, NULL) == 0 && examine(context, &e))
         bytes += e.data.len + e.metadata.len;

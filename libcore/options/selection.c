@@ -490,6 +490,13 @@ void es_selection_release(struct es_selection *s) {
     es_pool_release(&s->memory);
 }
 
+int es_match_keep_only_parse(struct es_pool *pool, struct esdb_text match, struct esdb_text *out) {
+    struct es_union given;
+    const int rc = es_union_parse(pool, match, &given, NULL);
+
+    return rc != 0 ? rc : es_union_write(pool, &(struct es_union){.parse = given.parse}, out, NULL);
+}
+
 int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
     if (from->epoch_us > 0)
         return es_find_time(db, from->epoch_us, position, err);
