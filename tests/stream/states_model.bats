@@ -1,0 +1,9 @@
+#!/usr/bin/env bats
+# A few seeds of states_model.py.
+load ../lib/load
+
+@test "a saved state that is the only copy is right after every step, unless that step has named it" {
+    run "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seeds 3 3>&-
+    assert_success
+    assert_output '3 seeds pass, 0 fail'
+}
