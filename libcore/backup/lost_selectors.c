@@ -29,29 +29,21 @@ static void put_members(struct es_buffer *b, struct esdb_text object, bool of_st
             es_put_json(b, NULL, (struct esdb_text){key.at, (size_t)(value.at + value.len - key.at)});
 }
 
-/* Adds the members of the first record from a version on, other than its state. Returns 1 if it is a restatement, 0 if it has
- * changed the subscription, ESDB_ENOTFOUND if there is none, or an error. */
-static int put_next_record(esdb *from, struct esdb_text stream, uint64_t version, struct es_buffer *data,
-                           struct esdb_error *err) {
-    struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
+struct next_record {
+    struct es_buffer *data;
+    bool is_found, is_restatement;
+};
+
+/* Adds the members of the first record, other than its state. */
+static int take_first_record(void *context, const struct esdb_event *e) {
+    struct next_record *next = context;
     struct es_sub_state state;
-    struct esdb_event e;
-    esdb_cursor *cursor;
-    q.from_version = version;
-    int rc = esdb_cursor_open(from, &q, &cursor, err);
-    if (rc < 0)
-        return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0)
-        if (es_sub_decode(&e, &state) && state.kind != ES_SUB_REMOVED && state.record == e.version)
-            break;
-    if (rc == 0) {
-        put_members(data, e.data, false);
-        rc = fmt_json_get(e.data, "saved_us").at != NULL;
-    } else if (rc == ESDB_END) {
-        rc = ESDB_ENOTFOUND;
-    }
-    esdb_cursor_close(cursor);
-    return rc;
+    if (next->is_found || !es_sub_decode(e, &state) || state.kind == ES_SUB_REMOVED || state.record != e->version)
+        return 0;
+    put_members(next->data, e->data, false);
+    next->is_found = true;
+    next->is_restatement = fmt_json_get(e->data, "saved_us").at != NULL;
+    return 0;
 }
 
 /* Begins the data of a record that continues the newest checkpoint. ESDB_END: that one has its record, or needs none. */
@@ -80,22 +72,20 @@ static int put_orphaned_state(esdb *to, struct esdb_text stream, uint64_t *versi
 
 static int restate(esdb *from, esdb *to, struct esdb_text stream, uint64_t *losses, struct esdb_error *err) {
     struct es_buffer data = {0};
-    uint64_t version;
-    int rc = put_orphaned_state(to, stream, &version, &data, err);
-    if (rc != 0) {
-        es_buffer_release(&data);
-        return rc == ESDB_END ? 0 : rc;
-    }
-    rc = put_next_record(from, stream, version, &data, err);
-    if (rc == 0 || rc == ESDB_ENOTFOUND) {
+    struct next_record next = {.data = &data};
+    struct esdb_query later = es_stream_query(&stream, ESDB_WITH_SYSTEM);
+    int rc = put_orphaned_state(to, stream, &later.from_version, &data, err);
+    if (rc == 0)
+        rc = es_each_event(from, &later, take_first_record, &next, err);
+    if (rc == 0 && !next.is_restatement) {
         es_notice("%.*s: its selector of that time was scavenged: %s", (int)stream.len, stream.at,
-                  rc == 0 ? "it has the next one of the backup" : "the subscription cannot be used");
+                  next.is_found ? "it has the next one of the backup" : "the subscription cannot be used");
         ++*losses;
     }
-    if (rc >= 0)
+    if (rc == 0 && next.is_found)
         return es_append_record(to, stream, fmt_text(es_sub_type(ES_SUB_CHANGED)), &data, 0, err);
     es_buffer_release(&data);
-    return rc == ESDB_ENOTFOUND ? 0 : rc;
+    return rc == ESDB_END ? 0 : rc;
 }
 
 int es_lost_selectors_restate(esdb *from, esdb *to, uint64_t *losses, struct esdb_error *err) {
