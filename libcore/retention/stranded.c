@@ -21,6 +21,7 @@
 struct stranded {
     struct es_snapshot_kind kind; /* as it was in the first of them */
     struct es_few_streams streams;
+    struct esdb_text last_stream;
 };
 
 struct search {
@@ -38,12 +39,13 @@ static struct search search_from(esdb *db, uint64_t end) {
 
 /* `stream` must outlive the search. 0 or -ENOMEM. */
 static int note(struct search *s, const struct es_snapshot_kind *kind, struct esdb_text stream) {
-    struct stranded added = {.kind = *kind};
+    struct stranded added = {.kind = *kind, .last_stream = stream};
     for (ES_EACH(stranded, known, s->found)) {
         if (known->kind.is_aggregate != kind->is_aggregate || !fmt_text_equal(known->kind.fold, kind->fold))
             continue;
-        if (!fmt_text_equal(known->streams.names[0], stream))
+        if (!fmt_text_equal(known->last_stream, stream))
             es_few_streams_add(&known->streams, stream);
+        known->last_stream = stream;
         return 0;
     }
     es_few_streams_add(&added.streams, stream);
@@ -73,13 +75,26 @@ static void examine(struct search *s, struct esdb_text stream) {
     es_pass_on(&s->doubt, compare(s, stream, &why), &why);
 }
 
-static void examine_all(struct search *s) {
+/* Also compares with the snapshots that the last deletion of the stream has hidden. */
+static void examine_with_deleted(struct search *s, struct esdb_text stream) {
+    const uint64_t deletion = es_last_deletion(s->before.db, stream);
+    examine(s, stream);
+    if (deletion == 0)
+        return;
+    const struct es_snapshot_kinds before = s->before;
+    s->before = (struct es_snapshot_kinds){.db = before.db, .as_of = deletion - 1};
+    examine(s, stream);
+    es_snapshot_kinds_release(&s->before);
+    s->before = before;
+}
+
+static void examine_all(struct search *s, void (*examine_one)(struct search *s, struct esdb_text stream)) {
     size_t count = 0;
     (void)es_stream_names(s->before.db, FMT_TEXT(FMT_SNAPSHOT_PREFIX), &s->names, &count, &s->doubt);
     for (size_t i = 0; i < count; i++) {
         const struct esdb_text stream = fmt_name_after(s->names[i], FMT_SNAPSHOT_PREFIX);
         if (es_snapshot_check_name(stream, NULL) == 0)
-            examine(s, stream);
+            examine_one(s, stream);
     }
 }
 
@@ -108,7 +123,7 @@ void es_warn_of_stranded_by_schemas(esdb *db, uint64_t end, const char *way_back
     if (end == 0)
         return;
     struct search s = search_from(db, end);
-    examine_all(&s);
+    examine_all(&s, examine);
     for (ES_EACH(stranded, state, s.found))
         warn_of_unfit(state, way_back);
     finish(&s);
@@ -118,7 +133,7 @@ void es_warn_of_stranded_by_schemas(esdb *db, uint64_t end, const char *way_back
 
 void es_warn_of_stranded_by_restore(esdb *from, esdb *to) {
     struct search s = {.before = {.db = from, .as_of = UINT64_MAX}, .now = {.db = to, .as_of = UINT64_MAX}};
-    examine_all(&s);
+    examine_all(&s, examine_with_deleted);
     for (ES_EACH(stranded, state, s.found)) {
         char streams[ES_WARNING_ROOM], saver[ES_SAVER_ROOM];
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
@@ -177,13 +192,7 @@ static int warn_of_projections(esdb *db, struct esdb_text stream, struct esdb_er
 void es_warn_of_stranded_by_undeletion(esdb *db, struct esdb_text stream, uint64_t end) {
     struct esdb_error why = {0};
     struct search s = search_from(db, end);
-    const uint64_t deletion = es_last_deletion(db, stream);
-    examine(&s, stream);
-    if (deletion > 0) {
-        es_snapshot_kinds_release(&s.before);
-        s.before.as_of = deletion - 1;
-        examine(&s, stream);
-    }
+    examine_with_deleted(&s, stream);
     warn_of_hidden(&s, "does not count for the undeleted stream");
     es_pass_on(&s.doubt, warn_of_projections(db, stream, &why), &why);
     finish(&s);

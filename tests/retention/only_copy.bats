@@ -225,6 +225,9 @@ purge() {
     esdb-backup -q backup
     warns 'a: the fold "tagged" cannot go on in the restored store' esdb-backup restore -q --to "pos:$position" backup restored
     assert_equal "$(seeded -S restored --strict a)" 114
+    esdb-stream delete a
+    esdb-backup -q backup
+    warns 'a: the fold "tagged" cannot go on in the restored store' esdb-backup restore -q --to "pos:$position" backup again
 }
 
 @test "a projection and a subscription go on after a restore to a checkpoint whose record a scavenge has restated" {
