@@ -10,7 +10,6 @@
 #include "cmd/output/out.h"
 #include "cmd/process/served.h"
 #include "cmd/select/consistency.h"
-#include "libcore/index/replaced_files.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/options/selection.h"
 
@@ -32,9 +31,8 @@ static void load(const char *name) {
         exit(cmd_finish(status));
     if ((rc = esdb_open(path, ESDB_READ, &db, &err)) != 0 ||
         (cmd_wants_consistency() && (rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err)) != 0) ||
-        (rc = esdb_link_open(db, fmt_text(name), &loaded, &err)) != 0)
+        (rc = es_link_open_to_keep(db, fmt_text(name), &loaded, &err)) != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
-    es_release_log(db); /* only cmd_link_watch() reads it again, and a scavenge cannot free what is open */
 }
 
 void cmd_select_link(struct esdb_query *q, const char *name) {

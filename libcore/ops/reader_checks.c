@@ -45,6 +45,13 @@ void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q) {
     }
 }
 
+int es_link_open_to_keep(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err) {
+    int rc = esdb_link_open(db, name, out, err);
+
+    es_release_log(db);
+    return rc;
+}
+
 uint64_t es_link_created_us(const esdb_link *link) {
     struct esdb_link_info info;
 

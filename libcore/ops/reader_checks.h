@@ -41,6 +41,9 @@ void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q);
 /* Warns if the query names "$link:NAME" of a link without a program, which never has events. */
 void es_warn_of_absent_link_stream(esdb *db, const struct esdb_query *q);
 
+/* esdb_link_open() for a handle that serves nothing else. Leaves no segment open, since a scavenge could not free it. */
+int es_link_open_to_keep(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err);
+
 uint64_t es_link_created_us(const esdb_link *link); /* tells it from others of its name */
 
 /* Decides on a reader that resumes, and has noted that it reads the link created at `read_us`; 0: it has noted none. Its
