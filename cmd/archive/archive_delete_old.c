@@ -21,8 +21,7 @@ struct run {
     const struct cmd_archive_request *r;
     uint64_t before_us;
     int status;
-    bool has_found;    /* archives of the streams, of any age */
-    bool has_used_own; /* one of the locations was the store's own folder */
+    bool has_found; /* archives of the streams, of any age */
 };
 
 static void report_unread(void *status, const char *key, const struct esdb_error *why) {
@@ -117,10 +116,8 @@ static void expire_in(struct run *run, const char *directory, bool is_needed, st
                             .on_unread = report_unread,
                             .context = &run->status};
     int rc = open_location(run, directory, is_needed ? ES_ARCHIVE_LONG_WAIT_MS : 0, &x->location, &err);
-    if (rc == 0) {
-        run->has_used_own |= es_archive_is_in_store(x->location);
+    if (rc == 0)
         rc = expire(run, x, &err);
-    }
     esdb_archive_close(x->location);
     x->location = NULL;
     if (rc < 0 && is_needed)
@@ -246,7 +243,7 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
         struct es_expiry x;
         expire_in(&run, r->archive, true, &x);
         finish(&run, all ? all->where : r->archive, &x);
-        if (r->archive && !run.has_used_own)
+        if (r->archive && !x.is_in_store)
             tell_of_own_folder(&run);
     }
     esdb_archive_close(all);

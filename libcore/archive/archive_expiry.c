@@ -139,6 +139,7 @@ static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err) {
     esdb_archive *a = x->location;
     struct es_stream_filter streams;
+    x->is_in_store = es_archive_is_in_store(a);
     if (!a->own && !a->command && a->dir < 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
     int rc = x->may_be_empty ? 0 : es_archive_check_vanished(a, err);

@@ -27,6 +27,7 @@ struct es_expiry {
     struct es_buffer old;                /* struct es_old_archive, by stream and version */
     struct es_buffer of_other_history;   /* the same; they are as old, but are kept */
     bool has_spared;                     /* an old archive, because of follows_policies */
+    bool is_in_store;                    /* the location is the store's own folder, by whatever name */
     struct es_archive_policies policies; /* empty without follows_policies */
     struct es_archive_rules rules;
     struct es_archive_entry *entries;
