@@ -12,6 +12,7 @@ import json
 import os
 import resource
 import selectors
+import signal
 import socket
 import statistics
 import subprocess
@@ -40,7 +41,8 @@ class Esdb:
         subprocess.run([f'{options.tools}/esdb-init', store], check=True, stdout=subprocess.DEVNULL)
         self.writer = start(f'{options.tools}/esdb-append', '--commands', '-S', store, stdin=subprocess.PIPE)
         self.answers = open(self.writer.stdout.fileno(), 'rb', closefd=False)
-        followers = [start(f'{options.tools}/esdb-tail', '-S', store, '--from', 'start', *self.selection(options, n))
+        self.messages = cleanup.enter_context(open(f'{directory}/messages', 'a+'))
+        followers = [start(f'{options.tools}/esdb-tail', '-S', store, '--from', 'start', *self.selection(options, n), stderr=self.messages)
                      for n in range(options.followers)]
         self.pids = [process.pid for process in [self.writer, *followers]]
         self.sources = [process.stdout for process in followers]
@@ -64,7 +66,8 @@ class Esdb:
         """Returns the numbers of the events that follower n has printed."""
         got = os.read(self.sources[n].fileno(), 1 << 16)
         if not got:
-            sys.exit(f'follower {n} has ended')
+            self.messages.seek(0)
+            sys.exit(f'follower {n} has ended: {self.messages.read()[-500:]}')
         *lines, self.partial_lines[n] = (self.partial_lines[n] + got).split(b'\n')
         return [json.loads(line)['data']['number'] for line in lines]
 
@@ -189,6 +192,7 @@ def parse_options():
 
 def main():
     options = parse_options()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the followers are stopped
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     directory = cleanup.enter_context(tempfile.TemporaryDirectory())
     run = Run((Redis if options.redis else Esdb)(options, directory))

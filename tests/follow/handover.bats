@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # No wake-up is lost: processes pass tokens to each other through a store, and cannot rely on reading once a second.
-# HANDOVERS sets their number. A node takes a minute for 50,000.
+# HANDOVERS sets their number.
 load ../lib/load
 load ../lib/cluster
 
