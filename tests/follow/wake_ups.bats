@@ -137,7 +137,7 @@ sleeps_until_its_event() {
     wait_for 60 has_lines out 1
     stop_followers
 
-    start renewing esdb-tail --all --system --name renewing --lease 1s # it listens on no channel
+    start renewing esdb-tail --all --system --name renewing --lease 3s # it listens on no channel
     wait_for 60 grep -q 'sub-renewed' renewing
     start out esdb-tail order-2
     wait_for 60 is_idle "${followers[-1]}"
