@@ -19,6 +19,7 @@
  *                                     296  u32  appender_pid: the process that holds it
  *                                     640  2 x 64  marks of committed, in a replicated store
  *                                     768  24   mount stamp
+ *                                    1024       channels.h
  */
 #ifndef FMT_HEAD_H
 #define FMT_HEAD_H
