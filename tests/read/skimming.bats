@@ -18,16 +18,17 @@ fill() {
 }
 
 # shrinks ARGUMENT...: cuts the first segment while the search is held back after a part of its output.
+# `cut` may name the new size, and the array `tracer` a command that runs the search.
 shrinks() {
     local segments=(store/log/*.log) status=0 pid
     esdb-read "$@" >whole
     mkfifo pipe
-    esdb-read "$@" --threads 2 2>messages >pipe &
+    "${tracer[@]}" esdb-read "$@" --threads 2 2>messages >pipe &
     pid=$!
     {
         head -c 1000000 >printed
         chmod u+w "${segments[0]}"
-        truncate -s 30000001 "${segments[0]}"
+        truncate -s "${cut:-30000001}" "${segments[0]}"
         cat >>printed
     } <pipe
     wait $pid || status=$?
@@ -53,6 +54,24 @@ shrinks() {
 @test "the same holds if the events of that stream are scattered" {
     fill 10
     shrinks log --grep timeout
+}
+
+@test "after a fault in the mapping, the search reports what a reader without it reports" {
+    skip_if_variant
+    grep -q -w avx2 /proc/cpuinfo || skip 'needs AVX2'
+    fill 1
+    cut=$((458 << 16)) # within a page, the search would first meet zeros
+    tracer=(strace -f -qq -o calls -e trace=preadv2 -e inject=preadv2:retval=1) # says that the lost part is still cached
+    cp -a store intact
+    shrinks --all --grep timeout
+    assert_file_contains calls SIGBUS
+    mkdir mapped
+    mv store pipe printed messages mapped
+    mv intact store
+    tracer=(env GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2)
+    shrinks --all --grep timeout
+    cmp messages mapped/messages
+    cmp printed mapped/printed
 }
 
 @test "a search copies only a small part of a cached log, if the file system tells what is cached" {
