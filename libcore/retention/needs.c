@@ -193,7 +193,8 @@ static int ask_overtaken(const struct question *q, const struct es_saved_project
 static int ask_projection(const struct question *q, struct es_saved_projection *p, struct esdb_error *err) {
     const struct es_loss *loss = q->loss;
     if (loss->kind == ES_LOSS_ERASURE) {
-        if (!es_projection_may_contain(q->db, &p->made, &p->streams, loss->stream, loss->from))
+        if (es_projection_is_older(&p->made, loss->epoch_us) ||
+            !es_projection_may_contain(q->db, &p->made, &p->streams, loss->stream, loss->from))
             return 0;
         const int rc = es_saved_projection_check(q->db, p, err);
         if (p->lacks_events)

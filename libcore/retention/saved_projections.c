@@ -56,6 +56,7 @@ static int read_state(const esdb_subscription *sub, struct es_saved_projection *
     rc = es_stored_event(sub->db, stream, (uint64_t)version, &cursor, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? take_state(sub, fmt_text(NULL), p, err) : rc;
+    p->made.saved_us = e.epoch_us;
     rc = take_state(sub, e.data, p, err);
     esdb_cursor_close(cursor);
     return rc;

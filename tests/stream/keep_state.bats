@@ -348,3 +348,19 @@ projection_outlives_events() {
     gives 23 new a --upcast --strict
     gives 43 new --name p --strict
 }
+
+@test "the erasure of an archived event names only the projections that may contain it" {
+    put a 1 2
+    old --name before a -t Paid
+    TYPE=Login put a 400 0
+    id=$(esdb-read a --versions 2 | jq -r .event_id)
+    old --name before
+    old --name after a
+    cut_before 3 a --archive
+    put filler 1
+    erase filler 0 # seals the active segment, so that the removed events leave it
+    run -0 esdb-scavenge -q --erase "$id"
+    assert_output --partial 'the projection after cannot go on'
+    refute_output --partial 'projection before'
+    gives 3 old --name before --strict
+}
