@@ -10,6 +10,7 @@
 #include "cmd/output/out.h"
 #include "cmd/process/served.h"
 #include "cmd/select/consistency.h"
+#include "libcore/append/second_look.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/options/selection.h"
 
@@ -30,9 +31,16 @@ static void load(const char *name) {
     if (status != 0)
         exit(cmd_finish(status));
     if ((rc = esdb_open(path, ESDB_READ, &db, &err)) != 0 ||
-        (cmd_wants_consistency() && (rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err)) != 0) ||
-        (rc = es_link_open_to_keep(db, fmt_text(name), &loaded, &err)) != 0)
+        (cmd_wants_consistency() && (rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err)) != 0))
         exit(cmd_finish(cmd_report(rc, &err)));
+
+    struct es_change_look look = {.db = db};
+
+    do
+        rc = es_link_open_to_keep(db, fmt_text(name), &loaded, &look.why);
+    while (cmd_intends_change() && es_needs_second_look(&look, &rc));
+    if (rc != 0)
+        exit(cmd_finish(cmd_report(rc, &look.why)));
 }
 
 void cmd_select_link(struct esdb_query *q, const char *name) {

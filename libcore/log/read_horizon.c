@@ -18,6 +18,7 @@
 #include "libcore/files/backup_end.h"
 #include "libcore/files/lock_probe.h"
 #include "libcore/log/commit.h"
+#include "libcore/log/installation.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/log_tail.h"
 #include "libcore/log/moved.h"
@@ -341,7 +342,14 @@ static int follow_replacement(esdb *db, struct es_horizon *v, struct esdb_error 
 }
 
 int es_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
-    int rc = find_horizon(db, out, err);
+    uint64_t generation;
+    int rc;
+    do { /* an installation that begins after the wait changes the generation */
+        generation = es_head_generation(db);
+        rc = es_installation_await(db, err);
+        if (rc == 0)
+            rc = find_horizon(db, out, err);
+    } while (rc == 0 && db->settings.replicated && es_head_generation(db) != generation);
     return rc == 0 ? follow_replacement(db, out, err) : rc;
 }
 

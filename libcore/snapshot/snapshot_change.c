@@ -7,6 +7,7 @@
 
 #include "format/checksum.h"
 #include "format/system_streams.h"
+#include "libcore/append/second_look.h"
 #include "libcore/base/event_json.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
@@ -144,8 +145,11 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
     do {
         struct es_snapshot_walk w;
         struct removals now = {0};
-        rc = check_version(db, stream, s->version, &now, err);
-        if (rc == 0)
+        struct es_change_look attempt = {.db = db};
+        do
+            rc = check_version(db, stream, s->version, &now, &attempt.why);
+        while (es_needs_second_look(&attempt, &rc));
+        if (es_pass_on(err, rc, &attempt.why) == 0)
             rc = check_state(db, stream, s->sources, then, &now, err);
         if (rc == 0)
             rc = look(db, stream, &w, err);
@@ -286,7 +290,7 @@ static size_t split(const struct esdb_snapshot *list, size_t count, struct fmt_s
 }
 
 /* A single attempt to delete the snapshots in a range. With keep > 0 it prunes: it leaves that many, and deletes only the highest
- * run of the others that has no spared one. *range then becomes that run. */
+ * run of the others that has no spared one. *range then becomes that run. ESDB_END: there is none. */
 static int delete_once(esdb *db, struct esdb_text stream, struct es_snapshot_range *range, uint64_t keep, size_t *gone,
                        struct esdb_error *err) {
     struct es_snapshot_walk w;
@@ -305,7 +309,7 @@ static int delete_once(esdb *db, struct esdb_text stream, struct es_snapshot_ran
     *gone = rc == 0 ? split(list, count, &s) : 0;
     esdb_snapshots_free(list, count);
     if (rc != 0)
-        return rc == ESDB_END ? 0 : rc;
+        return rc;
     if (*gone == 0)
         return ESDB_ENOTFOUND;
     rc = write_event(db, stream, &s, (struct esdb_text){NULL, 0}, w.stream_version, NULL, &r, err);
@@ -321,9 +325,11 @@ static int delete_all(esdb *db, struct esdb_text stream, struct es_snapshot_rang
     int rc;
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
-    while ((rc = delete_once(db, stream, range, keep, &gone, err)) == ESDB_ECONFLICT)
-        if ((rc = out_of_time(stream, deadline, err)) < 0)
-            break;
+    struct es_change_look attempt = {.db = db};
+    do
+        rc = delete_once(db, stream, range, keep, &gone, &attempt.why);
+    while (rc == ESDB_ECONFLICT ? (rc = out_of_time(stream, deadline, err)) == 0 : es_needs_second_look(&attempt, &rc));
+    rc = rc == ESDB_END ? 0 : es_pass_on(err, rc, &attempt.why);
     if (rc == 0 && count)
         *count = gone;
     return rc;

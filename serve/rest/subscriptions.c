@@ -253,7 +253,7 @@ static void create(struct http_request *r) {
     if (refused)
         sv_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
     else if (sv_parse_query(r, NULL, &query) && sv_parse_from(r, &from) && sv_join_link(r, &query) &&
-             sv_allow_query(r, ESDB_STREAM_READ, &query.q) && sv_allow_selector(r, &exists))
+             sv_allow_query(r, ESDB_STREAM_READ, &query.q) && sv_confirm(r) && sv_allow_selector(r, &exists))
         define(r, &query.q, &from, exists);
     sv_release_query(&query);
 }
