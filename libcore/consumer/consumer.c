@@ -151,6 +151,8 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 
 /* A queue is never postponed: it would drop the events that wait. */
 static void check_memory(struct es_consumer *c) {
+    if (c->queue && es_queue_empty(c) && es_pressure_was_low_lately())
+        return;
     if (c->cursor && !c->is_served)
         c->postponed = esdb_memory_tend(c->db, c->queue ? UINT64_MAX : esdb_cursor_position(c->cursor), &c->memory_ms);
 }

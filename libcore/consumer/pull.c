@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "libcore/base/error.h"
+#include "libcore/consumer/consumer_wait.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/tiny_sizes.h"
 #include "libcore/query/cursor.h"
@@ -300,7 +301,7 @@ int es_pull_watch(struct esdb_consumer *t) {
 
     if (rc != 0)
         return rc;
-    es_waker_arm(t->waker, esdb_cursor_position(es_consumer_cursor(&t->c)));
+    es_waker_arm(t->waker, esdb_cursor_position(es_consumer_cursor(&t->c)), es_consumer_interest(&t->c));
     return es_waker_fd(t->waker);
 }
 
@@ -571,7 +572,7 @@ static int stop_at_unselected(struct esdb_consumer *t, struct es_delivery *d, st
 
 /* At the end of the log: waits for more events. ESDB_END: the range is finished. */
 static int look_for_more(struct esdb_consumer *t, int timeout_ms) {
-    int rc = esdb_cursor_wait(es_consumer_cursor(&t->c), timeout_ms, &t->c.err);
+    int rc = es_consumer_wait_for_events(&t->c, timeout_ms);
 
     if (rc == 0) {
         es_consumer_more(&t->c);

@@ -22,6 +22,7 @@ struct es_waker {
     bool armed;
     atomic_bool closing;
     uint64_t position;
+    struct es_interest interest; /* constant while it is armed */
 };
 
 /* Waits for an event at or after `position`. Also returns after a failure, which the reader then meets itself. */
@@ -38,7 +39,7 @@ static void wait_for_more(struct es_waker *w, uint64_t position) {
         return;
     }
     while (esdb_cursor_next(cursor, &e, NULL) == ESDB_END && !w->closing)
-        while (esdb_cursor_wait(cursor, SLICE_MS, NULL) == ESDB_END && !w->closing)
+        while (es_cursor_wait_for(cursor, &w->interest, SLICE_MS, NULL) == ESDB_END && !w->closing)
             ;
     esdb_cursor_close(cursor);
 }
@@ -103,12 +104,13 @@ void es_waker_rest(struct es_waker *w) {
         return; /* it was not set */
 }
 
-void es_waker_arm(struct es_waker *w, uint64_t position) {
+void es_waker_arm(struct es_waker *w, uint64_t position, struct es_interest interest) {
     pthread_mutex_lock(&w->mutex);
     if (!w->armed) {
         es_waker_rest(w);
         w->armed = true;
         w->position = position;
+        w->interest = interest;
         pthread_cond_signal(&w->work);
     }
     pthread_mutex_unlock(&w->mutex);
