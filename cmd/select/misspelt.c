@@ -399,6 +399,6 @@ void cmd_suggest_for_empty(esdb *db, const struct esdb_query *q) {
     check_names(db, q, IS_EMPTY);
 }
 
-void cmd_suggest_types(esdb *db, const struct esdb_query *q) {
+void cmd_suggest_for_follower(esdb *db, const struct esdb_query *q) {
     check_names(db, q, IS_OPEN);
 }

@@ -15,7 +15,7 @@ void cmd_note_found_event(const struct esdb_event *e);
 void cmd_suggest_for_found(esdb *db, const struct esdb_query *q);
 
 /* For a follower or a new subscription, whose answer is never complete, and whose streams need not exist yet. */
-void cmd_suggest_types(esdb *db, const struct esdb_query *q);
+void cmd_suggest_for_follower(esdb *db, const struct esdb_query *q);
 
 /* For a stream that was just reported as missing. */
 void cmd_suggest_stream(esdb *db, struct esdb_text name);

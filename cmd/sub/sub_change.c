@@ -7,6 +7,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/as_of.h"
 #include "cmd/select/file_names.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/time_hints.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
@@ -58,6 +59,7 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
     if (rc == 0) {
         es_warn_of_absent_link_stream(db, &r->query);
         cmd_warn_of_file_names(db, &r->query);
+        cmd_suggest_for_follower(db, &r->query);
         cmd_hint_at_start_time(db, &r->query, r->from.epoch_us);
         say(r, name, "create", "checkpoint", start);
     }

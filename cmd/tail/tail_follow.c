@@ -313,7 +313,7 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
         if (!cmd_link_selected())
             cmd_check_streams(db, &t->q, "no such stream yet, waiting for it");
         if (!t->has_cursor)
-            cmd_suggest_types(db, &t->q);
+            cmd_suggest_for_follower(db, &t->q);
         return 0;
     }
     *missing = cmd_link_selected() ? 0 : cmd_check_streams(db, &t->q, "no such stream");
@@ -362,6 +362,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         t->status = status;
     if (t->status == 0 && missing == 0 && t->until_end && !cmd_stopped && has_found_nothing(cursor))
         cmd_suggest_for_empty(db, &t->q);
+    else if (t->status == 0 && t->until_end)
+        cmd_suggest_for_found(db, &t->q);
     esdb_cursor_close(cursor);
     return t->status != 0 ? t->status : missing; /* as in esdb-read: errors while reading take precedence */
 }

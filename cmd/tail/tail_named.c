@@ -194,6 +194,7 @@ static int follow(struct tail *t, struct es_follower *f) {
     if (esdb_selector_read(fmt_text(es_follower_state(f).selector), &selector, NULL) == 0) {
         es_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
         es_warn_of_foreign_names(esdb_selector_query(selector));
+        cmd_suggest_for_found(t->db, esdb_selector_query(selector));
         esdb_selector_close(selector);
     }
     warn_of_journal(t, es_follower_state(f).sub);
@@ -310,7 +311,8 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
 
     if (!es_is_watched())
         return;
-    cmd_suggest_types(db, &t->q);
+    if (t->o.consume.query)
+        cmd_suggest_for_follower(db, &t->q);
 
     int rc = t->o.consume.change ? ESDB_ENOTFOUND : esdb_subscription_open(db, fmt_text(t->name), 0, &s, NULL);
 
