@@ -15,12 +15,12 @@
 #include "libcore/base/json_object.h"
 #include "libcore/fold/fold.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/snapshot_schemas.h"
 
 #define INIT " init "
 #define SKIPS " skip-invalid"
 #define FROM_PROGRAM "from_program"
-#define ALL_TYPES "*"          /* no schema has this name */
-#define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ALL_TYPES ends a longer one */
+#define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ES_SNAPSHOT_ALL_TYPES ends a longer one */
 
 /* ---- signatures ---- */
 
@@ -67,52 +67,6 @@ bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded) {
 
 /* ---- schemas ---- */
 
-static uint64_t add_texts(uint64_t chain, const struct esdb_text *texts, size_t count) {
-    chain = fmt_fold(chain, count);
-    for (size_t i = 0; i < count; i++)
-        chain = fmt_fold(chain, fmt_checksum(texts[i].at, texts[i].len));
-    return chain;
-}
-
-/* Adds all that upcasting depends on. A record that is not valid has only a name. */
-static uint64_t add_schema(uint64_t chain, const struct esdb_schema *def) {
-    chain = add_texts(chain, &def->event_type, 1);
-    if (def->version == 0)
-        return chain;
-    chain = add_texts(chain, def->former_types, def->former_type_count);
-    return add_texts(chain, def->steps, def->version - 1);
-}
-
-static struct esdb_text checksum_of(const esdb_schemas *schemas, struct esdb_text type,
-                                    char out[ES_FOLD_CHECKSUM_ROOM]) {
-    const struct esdb_schema *def = esdb_schemas_find(schemas, type);
-    uint64_t chain = 0;
-    if (fmt_text_is(type, ALL_TYPES)) {
-        for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
-            chain = add_schema(chain, esdb_schemas_at(schemas, i));
-    } else if (def) {
-        chain = add_schema(chain, def);
-    } else {
-        return FMT_TEXT("none");
-    }
-    snprintf(out, ES_FOLD_CHECKSUM_ROOM, "%016" PRIx64, chain);
-    return fmt_text(out);
-}
-
-static bool are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded) {
-    struct esdb_text key, value;
-    struct fmt_json_walk w;
-    if (!recorded.at || *recorded.at != '{')
-        return false;
-    for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
-        char name[FMT_EVENT_TYPE_MAX], room[ES_FOLD_CHECKSUM_ROOM];
-        struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
-        if (type.len > sizeof name || !fmt_json_string_equal(value, checksum_of(schemas, type, room)))
-            return false;
-    }
-    return true;
-}
-
 static bool records_schemas(const esdb_fold *f) {
     return f->schemas && f->flags & ESDB_FOLD_WILL_SAVE;
 }
@@ -129,12 +83,12 @@ static int renew_schemas(const esdb_fold *f, struct es_fold_state *s, struct esd
     struct esdb_text key, value;
     struct fmt_json_walk w;
     if (!fmt_text_begins(recorded, "{"))
-        return es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES));
+        return es_fold_note_type(f, s, FMT_TEXT(ES_SNAPSHOT_ALL_TYPES));
     int rc = begin_schemas(s, FMT_TEXT("{}"));
     for (fmt_json_walk_init(&w, recorded); rc == 0 && fmt_json_next_member(&w, &key, &value);) {
         char name[FMT_EVENT_TYPE_MAX];
         const struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
-        rc = es_fold_note_type(f, s, type.len > sizeof name ? FMT_TEXT(ALL_TYPES) : type);
+        rc = es_fold_note_type(f, s, type.len > sizeof name ? FMT_TEXT(ES_SNAPSHOT_ALL_TYPES) : type);
     }
     return rc;
 }
@@ -148,7 +102,7 @@ int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct es
 }
 
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type) {
-    char room[ES_FOLD_CHECKSUM_ROOM];
+    char room[ES_SCHEMA_CHECKSUM_ROOM];
     struct esdb_text noted;
     if (!records_schemas(f))
         return 0;
@@ -157,9 +111,9 @@ int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_t
     if (fmt_json_member(es_buffer_text(s->schemas), type, &noted))
         return 0;
     if (s->schemas->len > SCHEMAS_SIZE_MAX)
-        type = FMT_TEXT(ALL_TYPES);
-    if (!fmt_json_find(es_buffer_text(s->schemas), ALL_TYPES, &noted))
-        es_object_add_text(s->schemas, type, checksum_of(f->schemas, type, room));
+        type = FMT_TEXT(ES_SNAPSHOT_ALL_TYPES);
+    if (!fmt_json_find(es_buffer_text(s->schemas), ES_SNAPSHOT_ALL_TYPES, &noted))
+        es_object_add_text(s->schemas, type, es_snapshot_schema_checksum(f->schemas, type, room));
     return es_buffer_check(s->schemas);
 }
 
@@ -168,7 +122,7 @@ int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_t
 int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buffer *metadata) {
     char room[ES_FOLD_SIGNATURE_ROOM];
     /* A cursor does not tell the type of an event that it cannot upcast. */
-    if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ALL_TYPES)) < 0)
+    if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ES_SNAPSHOT_ALL_TYPES)) < 0)
         return -ENOMEM;
     const struct esdb_text kind = sign(f, f->init, f->schemas != NULL, room);
     es_object_add_text(metadata, FMT_TEXT("fold"), kind);
@@ -194,7 +148,7 @@ bool es_fold_fits(void *fold, struct esdb_text metadata) {
     struct esdb_text recorded = fmt_json_get(metadata, "fold");
     if (!recorded.at || !serves(recorded, sign(f, f->init, f->schemas != NULL, room)))
         return false;
-    return !f->schemas || are_unchanged(f->schemas, fmt_json_get(metadata, "schemas"));
+    return !f->schemas || es_snapshot_schemas_are_unchanged(f->schemas, fmt_json_get(metadata, "schemas"));
 }
 
 bool es_fold_is_own(void *fold, struct esdb_text metadata) {

@@ -10,11 +10,11 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/archive/archive_evidence.h"
-#include "libcore/ops/aggregate_schemas.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/snapshot_schemas.h"
 
 #define ALL_FLAGS \
     (ESDB_AGGREGATE_UPCAST | ESDB_AGGREGATE_SKIP_ERASED | ESDB_AGGREGATE_WITH_ARCHIVE | ESDB_SEARCH_ARCHIVES)
