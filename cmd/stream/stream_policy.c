@@ -6,6 +6,7 @@
 #include "cmd/process/sizes.h"
 #include "cmd/stream/stream_actions.h"
 #include "format/system_streams.h"
+#include "libcore/append/second_look.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
@@ -277,15 +278,18 @@ static int set_alone(esdb *db, const struct cmd_stream_request *r, const char *p
 
 int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *pattern) {
     const bool is_valid = pattern && *pattern && strlen(pattern) <= FMT_STREAM_ID_MAX;
+    struct esdb_error err = {0};
+    int rc = r->update ? es_confirm_before_look(db, &err) : 0;
+    if (rc < 0)
+        return cmd_report(rc, &err);
     if (is_valid && !needs_others(r))
         return set_alone(db, r, pattern);
 
-    struct esdb_error err = {0};
     struct esdb_policy *policies = NULL;
     struct esdb_size_limit *sizes = NULL;
     struct es_archive_policies archives = {0};
     size_t policy_count = 0, size_count = 0;
-    int rc = esdb_policies(db, &policies, &policy_count, &err);
+    rc = esdb_policies(db, &policies, &policy_count, &err);
     if (rc == 0)
         rc = esdb_size_limits(db, &sizes, &size_count, &err);
     if (rc == 0)

@@ -11,3 +11,7 @@ bool es_needs_second_look(struct es_change_look *l, int *rc) {
     l->is_confirmed = *rc == 0;
     return l->is_confirmed;
 }
+
+int es_confirm_before_look(esdb *db, struct esdb_error *err) {
+    return db->settings.replicated ? esdb_confirm(db, db->lock_timeout_ms, err) : 0;
+}

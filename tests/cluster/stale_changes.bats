@@ -143,6 +143,16 @@ all_succeed_when_r_returns() {
     run -4 esdb-stream exists old
 }
 
+@test "--update keeps the other limit as it is now, and not as a node that is behind remembers it" {
+    with_replica
+    esdb-stream set -S a --max-count 1 old
+    stop_r
+    esdb-stream set -S a --max-count 1000 old
+    while_behind esdb-stream set --update --max-age 30d old
+    all_succeed_when_r_returns
+    assert_equal "$(esdb-stream set | jq .max_count)" 1000
+}
+
 @test "the server of a stopped node answers such changes with 503" {
     with_replica
     start_server --insecure-no-token
