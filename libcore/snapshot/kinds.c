@@ -69,7 +69,9 @@ static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e,
     }
     if (!fold.at && !own.is_aggregate && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
         return es_fail(err, -ENOMEM, "snapshots");
-    if (place.end > kind->fitting.end)
+    /* A load of an aggregate looks only at the last snapshot that was saved for a version. */
+    const bool is_shadowed = kind->is_aggregate && place.end == kind->latest.end && place.record != kind->latest.record;
+    if (place.end > kind->fitting.end && !is_shadowed)
         rc = fits_schemas(k, kind, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
     if (rc == 1)
         kind->fitting = place;
