@@ -108,6 +108,22 @@ static void finish(struct search *s) {
     free(s->names);
 }
 
+/* If the subject of the message is a stream, only the projections of that stream are named. */
+static int warn_of_projections(esdb *db, struct esdb_text subject, bool is_stream, struct esdb_error *err) {
+    struct es_buffer all = {0};
+    int rc = es_saved_projections_load(db, &all, err);
+    for (ES_EACH(es_saved_projection, p, all)) {
+        if (rc == 0 && p->must_rebuild && (!is_stream || es_stream_filter_wants(&p->streams, subject)))
+            rc = es_saved_projection_check(db, p, err);
+        if (p->lacks_events)
+            es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                    "%.*s: projection %s cannot go on, because it must be rebuilt, and older events were removed. %s",
+                    (int)subject.len, subject.at, p->name, ES_REBUILD_ADVICE);
+    }
+    es_saved_projections_release(&all);
+    return rc;
+}
+
 /* ---- schemas ---- */
 
 static void warn_of_unfit(const struct stranded *state, const char *way_back) {
@@ -144,6 +160,12 @@ void es_warn_of_stranded_by_restore(esdb *from, esdb *to) {
     finish(&s);
 }
 
+void es_warn_of_restored_projections(esdb *db) {
+    struct esdb_error why = {0};
+    if (warn_of_projections(db, FMT_TEXT("the restored store"), false, &why) != 0)
+        es_warn(ES_WARN_AFFECTED_CONSUMERS, "cannot tell whether a projection can go on: %s", why.text);
+}
+
 /* ---- one stream ---- */
 
 static void warn_of_hidden(const struct search *s, const char *cause) {
@@ -174,26 +196,11 @@ int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, u
     return 0;
 }
 
-static int warn_of_projections(esdb *db, struct esdb_text stream, struct esdb_error *err) {
-    struct es_buffer all = {0};
-    int rc = es_saved_projections_load(db, &all, err);
-    for (ES_EACH(es_saved_projection, p, all)) {
-        if (rc == 0 && p->must_rebuild && es_stream_filter_wants(&p->streams, stream))
-            rc = es_saved_projection_check(db, p, err);
-        if (p->lacks_events)
-            es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                    "%.*s: projection %s cannot go on, because it must be rebuilt, and older events were removed. %s",
-                    (int)stream.len, stream.at, p->name, ES_REBUILD_ADVICE);
-    }
-    es_saved_projections_release(&all);
-    return rc;
-}
-
 void es_warn_of_stranded_by_undeletion(esdb *db, struct esdb_text stream, uint64_t end) {
     struct esdb_error why = {0};
     struct search s = search_from(db, end);
     examine_with_deleted(&s, stream);
     warn_of_hidden(&s, "does not count for the undeleted stream");
-    es_pass_on(&s.doubt, warn_of_projections(db, stream, &why), &why);
+    es_pass_on(&s.doubt, warn_of_projections(db, stream, true, &why), &why);
     finish(&s);
 }
