@@ -52,7 +52,7 @@ replay_marked() {
     stop_once_parked '1 2 3'
     esdb-sub parked retry m 1
     next_run_has '0 1 2 3'
-    assert_equal "$(parked)" ''
+    assert_empty_stdout esdb-sub parked list m
 }
 
 @test "a retry waits for an earlier event of its stream that awaits its next attempt" {
@@ -76,7 +76,7 @@ replay_marked() {
     replay_marked --group
     esdb-tail --name m --group --once --park stream --exec --workers 3 -- sh -c 'echo "$ESDB_VERSION" >>"$ESDB_STREAM_ID"'
     assert_equal "$(xargs <a), $(xargs <b)" '0 1 2 3, 0 1 2'
-    assert_equal "$(parked)" ''
+    assert_empty_stdout esdb-sub parked list m
 }
 
 @test "such a retry keeps its place with --park stop, with a limit, and with a queue" {
