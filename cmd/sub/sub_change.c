@@ -16,6 +16,7 @@
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/parked.h"
 #include "libcore/subscription/seek.h"
 
@@ -33,13 +34,14 @@ static void say(const struct sub_request *r, const char *name, const char *done,
     cmd_print_record(b);
 }
 
-static int open_for_change(esdb *db, const struct sub_request *r, const char *name, esdb_subscription **out,
-                           struct esdb_error *err) {
+static int open_for_change(esdb *db, const struct sub_request *r, const char *name, bool needs_selector,
+                           esdb_subscription **out, struct esdb_error *err) {
     struct es_change_look look = {.db = db};
     int rc;
 
     do
-        rc = esdb_subscription_open(db, fmt_text(name), 0, out, &look.why);
+        rc = needs_selector ? esdb_subscription_open(db, fmt_text(name), 0, out, &look.why)
+                            : es_sub_open_even_without_selector(db, fmt_text(name), out, &look.why);
     while (!r->dry_run && es_needs_second_look(&look, &rc));
     return es_pass_on(err, rc, &look.why);
 }
@@ -72,7 +74,7 @@ int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int coun
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
         esdb_subscription *s = NULL;
-        int rc = open_for_change(db, r, names[i], &s, &err);
+        int rc = open_for_change(db, r, names[i], false, &s, &err);
 
         if (rc == 0 && (rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err)) == 0)
             say(r, names[i], "remove", NULL, 0);
@@ -106,7 +108,7 @@ int cmd_sub_ack(esdb *db, const struct sub_request *r, char **operands, int coun
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = open_for_change(db, r, name, &s, &err);
+    int rc = open_for_change(db, r, name, true, &s, &err);
 
     if (rc == 0)
         rc = esdb_subscription_ack(s, position, &err);
@@ -179,7 +181,7 @@ int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int cou
     struct es_seek seek = {.epoch_us = from.epoch_us, .flags = r->force ? ESDB_FORCE : 0};
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = open_for_change(db, r, name, &s, &err);
+    int rc = open_for_change(db, r, name, true, &s, &err);
 
     if (rc == 0)
         rc = cmd_find_from(db, &from, &seek.position, &err);
@@ -443,7 +445,7 @@ static uint64_t shown_end(void) {
 static int load_parked(esdb *db, const char *name, uint64_t end, struct esdb_parked_entry **list, size_t *n,
                        struct esdb_error *err) {
     esdb_subscription *s = NULL;
-    const int rc = esdb_subscription_open(db, fmt_text(name), 0, &s, err);
+    const int rc = es_sub_open_even_without_selector(db, fmt_text(name), &s, err);
 
     esdb_subscription_close(s);
     free(*list);

@@ -19,6 +19,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/foreign_names.h"
+#include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/parked.h"
 #include "libcore/subscription/repeats.h"
 
@@ -86,8 +87,7 @@ static int load_record(esdb_subscription *s, uint64_t version, struct esdb_error
         return 0;
     int rc = es_one_event(s->db, stream, (int64_t)version, &cursor, &e, err);
     if (rc == ESDB_END)
-        return es_fail(err, ESDB_ECORRUPT, "%s: version %llu, which contains the selector, is missing", stream.at,
-                       (unsigned long long)version);
+        return es_sub_explain_lost_selector(s->db, es_sub_name(s), err);
     if (rc < 0)
         return rc;
     rc = es_sub_decode_record(&e, &record);
