@@ -2,7 +2,6 @@
 #include "libcore/backup/restore_tombstones.h"
 
 #include "libcore/backup/lost_records.h"
-#include "libcore/backup/lost_selectors.h"
 #include "libcore/backup/restore_archives.h"
 #include "libcore/backup/restore_report.h"
 #include "libcore/retention/erase_inherited.h"
@@ -37,8 +36,6 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     t->context = NULL;
     if (rc == 0)
         rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
-    if (rc == 0 && t->has_holes)
-        rc = es_lost_selectors_restate(t->from, t->to, &r->x->losses, r->err);
     if (rc == 0) {
         es_warn_of_stranded_by_restore(t->from, t->to);
         es_warn_of_restored_projections(t->to);

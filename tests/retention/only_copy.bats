@@ -230,25 +230,6 @@ purge() {
     warns 'a: the fold "tagged" cannot go on in the restored store' esdb-backup restore -q --to "pos:$position" backup again
 }
 
-@test "a projection and a subscription go on after a restore to a checkpoint whose record a scavenge has restated" {
-    put a 1 3
-    esdb-fold --name total a
-    esdb-sub create mail a
-    seal
-    put a 4 5
-    esdb-fold --name total
-    esdb-tail --name mail --once
-    local position
-    position=$(esdb-read --all --system -r -n 1 | jq .position)
-    esdb-scavenge -q
-    esdb-backup -q backup
-    assert_silent esdb-backup restore -q --to "pos:$position" backup restored
-    export ESDB_STORE=$PWD/restored
-    put a 6 6
-    assert_equal "$(plain --strict --name total)" 6
-    assert_equal "$(esdb-tail --strict --name mail --once | jq .version)" 5
-}
-
 @test "a person is told when a policy takes a quiet stream for a log" {
     esdb-stream set --max-count 1 'item-*'
     esdb-stream set --max-count 1 'log-*'
