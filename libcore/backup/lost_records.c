@@ -305,7 +305,7 @@ int es_lost_records_replace(esdb *from, esdb *to, const struct es_log_end *end, 
     struct check m = {from, to, end, salvaged, o, .removed_end = UNKNOWN, .err = err};
     struct esdb_text *names;
     size_t count;
-    int rc = es_stream_names(from, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, &count, salvaged ? NULL : err);
+    int rc = es_readable_stream_names(from, FMT_TEXT(FMT_SYSTEM_PREFIX), &names, &count, salvaged ? NULL : err);
     if (rc < 0) /* the salvage has reported which positions are lost */
         return salvaged && rc == ESDB_ECORRUPT ? 0 : rc;
     for (size_t i = 0; rc == 0 && i < count; i++)

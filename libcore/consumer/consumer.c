@@ -13,6 +13,7 @@
 #include "libcore/log/moved.h"
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/hidden.h"
 
 #define LOOK_MS 2     /* less than it takes to replace a store, and to erase an event in the new one */
 #define TRUST_MS 1000 /* appenders may know the store by its new path: their checks replace ours only so long */
@@ -128,6 +129,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
+    q.flags |= ES_READS_UNTIL_DAMAGE;
     q.from_position = from_position;
     if (c->until > 0)
         q.to_position = c->until - 1;
