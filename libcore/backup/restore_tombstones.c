@@ -36,10 +36,8 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     t->context = NULL;
     if (rc == 0)
         rc = es_lost_snapshots_report(t->from, t->to, &r->x->end, &r->x->losses, r->err);
-    if (rc == 0) {
-        es_warn_of_stranded_by_restore(t->from, t->to);
-        es_warn_of_restored_projections(t->to);
-    }
+    if (rc == 0)
+        es_warn_of_stranded_by_restore(t->from, t->to, r->x->end.position);
     if (rc == 0 && t->has_archived)
         es_notice("some events of that time were archived later; read them with --with-archive");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&

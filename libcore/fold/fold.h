@@ -59,6 +59,7 @@ struct es_fold_state {
     uint64_t events;
     bool is_from_program;      /* it goes back to a snapshot that does not say how it was computed */
     bool is_taken_over;        /* it began with a snapshot of the former kind */
+    bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;
@@ -240,6 +241,9 @@ bool es_fold_is_from_program(struct esdb_text metadata);
 /* Returns whether a snapshot says neither that a fold has saved it nor that it is an aggregate's. It then replaces the earlier ones
  * of its version, which is how users remove data from a state. */
 bool es_fold_is_anonymous(struct esdb_text metadata);
+
+/* Returns whether a snapshot says that its fold has taken over from the kind of this one. */
+bool es_fold_is_replaced_by(const esdb_fold *f, struct esdb_text metadata);
 
 /* Note what goes into a state: a snapshot that fits or is taken over, and then the type of each event. 0 or -ENOMEM. */
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata);

@@ -159,6 +159,12 @@ bool es_fold_is_anonymous(struct esdb_text metadata) {
     return es_snapshot_is_programs(NULL, metadata) && !fmt_json_get(metadata, ES_SNAPSHOT_AGGREGATE).at;
 }
 
+bool es_fold_is_replaced_by(const esdb_fold *f, struct esdb_text metadata) {
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    const struct esdb_text replaced = fmt_json_get(metadata, "replaces");
+    return replaced.at && fmt_json_string_equal(replaced, sign(f, f->init, f->schemas != NULL, room));
+}
+
 bool es_fold_had_init(void *unused, struct esdb_text metadata) {
     struct esdb_text recorded = fmt_json_get(metadata, "fold");
     (void)unused;

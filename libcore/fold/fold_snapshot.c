@@ -15,6 +15,7 @@ struct search {
     esdb *db;
     struct esdb_text stream;
     struct esdb_snapshot_query wanted;
+    bool is_replaced; /* another fold has taken over since this one last saved */
 };
 
 int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, struct esdb_error *err) {
@@ -108,8 +109,10 @@ static int take_over(esdb_fold *f, struct es_fold_state *state, struct esdb_text
     return rc;
 }
 
-static int begin_with(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s, bool is_former,
+static int begin_with(const struct search *search, const struct esdb_snapshot *s, bool is_former,
                       struct esdb_error *err) {
+    esdb_fold *f = search->fold;
+    const struct esdb_text stream = search->stream;
     struct es_tagged_why why;
     if (!s->json)
         return refuse(stream, s->version, "it is not JSON", err);
@@ -124,12 +127,20 @@ static int begin_with(esdb_fold *f, struct esdb_text stream, const struct esdb_s
         return rc == ESDB_EINVALID ? refuse(stream, s->version, why.text, err) : es_fail(err, rc, "fold");
     state->version = state->snapshot_version = (int64_t)s->version;
     state->begin = s->version + 1;
+    state->was_replaced = search->is_replaced;
     return 0;
 }
 
+/* Is asked about the last saved snapshot first. */
+static bool fits(void *context, struct esdb_text metadata) {
+    struct search *search = context;
+    search->is_replaced |= es_fold_is_replaced_by(search->fold, metadata);
+    return es_fold_fits(search->fold, metadata);
+}
+
 /* Leaves *s empty if no snapshot fits. */
-static int find_fitting(const struct search *search, struct esdb_snapshot *s, struct esdb_error *err) {
-    const int rc = es_snapshot_find(search->db, search->stream, &search->wanted, es_fold_fits, search->fold, s, err);
+static int find_fitting(struct search *search, struct esdb_snapshot *s, struct esdb_error *err) {
+    const int rc = es_snapshot_find(search->db, search->stream, &search->wanted, fits, search, s, err);
     if (rc < 0)
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     return es_snapshot_is_programs(NULL, s->metadata) ? prefer_own(search, s, err) : 0;
@@ -137,7 +148,7 @@ static int find_fitting(const struct search *search, struct esdb_snapshot *s, st
 
 int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
                                 struct esdb_error *err) {
-    struct search search = {f, db, stream, {.max_version = q->to_version, .as_of = q->as_of}};
+    struct search search = {f, db, stream, .wanted = {.max_version = q->to_version, .as_of = q->as_of}};
     struct es_stream_tombstones tombstones;
     struct esdb_snapshot s = {0};
     bool is_former = false;
@@ -155,7 +166,7 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
         rc = rc == ESDB_ENOTFOUND ? 0 : rc;
     }
     if (rc == 0 && s.memory)
-        rc = begin_with(f, stream, &s, is_former, err);
+        rc = begin_with(&search, &s, is_former, err);
     if (rc == 0 && s.memory)
         rc = es_fold_check_origin(f, db, stream, &s, lacks_events && !is_former ? tombstones.truncated_before : 0, q,
                                   err);

@@ -51,9 +51,8 @@ static int read_state(const esdb_subscription *sub, struct es_saved_projection *
     esdb_cursor *cursor;
     int64_t version;
     int rc = es_stream_version_before(sub->db, stream, UINT64_MAX, &version, err);
-    if (rc != 0 || version < 0)
-        return rc < 0 ? rc : ESDB_END;
-    rc = es_stored_event(sub->db, stream, (uint64_t)version, &cursor, &e, err);
+    if (rc == 0)
+        rc = version < 0 ? ESDB_END : es_stored_event(sub->db, stream, (uint64_t)version, &cursor, &e, err);
     if (rc != 0)
         return rc == ESDB_END ? take_state(sub, fmt_text(NULL), p, err) : rc;
     p->made.saved_us = e.epoch_us;

@@ -30,6 +30,7 @@ struct search {
     struct es_pool texts;
     struct esdb_text *names; /* of all streams of snapshots, if they were listed */
     struct esdb_error doubt;
+    uint64_t restored_end; /* from here on, a restored store records what later scavenges have removed */
 };
 
 static struct search search_from(esdb *db, uint64_t end) {
@@ -75,17 +76,20 @@ static void examine(struct search *s, struct esdb_text stream) {
     es_pass_on(&s->doubt, compare(s, stream, &why), &why);
 }
 
+static void examine_as_of(struct search *s, struct esdb_text stream, esdb *db, uint64_t as_of) {
+    const struct es_snapshot_kinds before = s->before;
+    s->before = (struct es_snapshot_kinds){.db = db, .as_of = as_of};
+    examine(s, stream);
+    es_snapshot_kinds_release(&s->before);
+    s->before = before;
+}
+
 /* Also compares with the snapshots that the last deletion of the stream has hidden. */
 static void examine_with_deleted(struct search *s, struct esdb_text stream) {
     const uint64_t deletion = es_last_deletion(s->before.db, stream);
     examine(s, stream);
-    if (deletion == 0)
-        return;
-    const struct es_snapshot_kinds before = s->before;
-    s->before = (struct es_snapshot_kinds){.db = before.db, .as_of = deletion - 1};
-    examine(s, stream);
-    es_snapshot_kinds_release(&s->before);
-    s->before = before;
+    if (deletion > 0)
+        examine_as_of(s, stream, s->before.db, deletion - 1);
 }
 
 static void examine_all(struct search *s, void (*examine_one)(struct search *s, struct esdb_text stream)) {
@@ -108,17 +112,20 @@ static void finish(struct search *s) {
     free(s->names);
 }
 
-/* If the subject of the message is a stream, only the projections of that stream are named. */
-static int warn_of_projections(esdb *db, struct esdb_text subject, bool is_stream, struct esdb_error *err) {
+static void warn_of_projection(struct esdb_text subject, struct esdb_text name) {
+    es_warn(ES_WARN_AFFECTED_CONSUMERS,
+            "%.*s: projection %.*s cannot go on, because it must be rebuilt, and older events were removed. %s",
+            (int)subject.len, subject.at, (int)name.len, name.at, ES_REBUILD_ADVICE);
+}
+
+static int warn_of_projections(esdb *db, struct esdb_text stream, struct esdb_error *err) {
     struct es_buffer all = {0};
     int rc = es_saved_projections_load(db, &all, err);
     for (ES_EACH(es_saved_projection, p, all)) {
-        if (rc == 0 && p->must_rebuild && (!is_stream || es_stream_filter_wants(&p->streams, subject)))
+        if (rc == 0 && p->must_rebuild && es_stream_filter_wants(&p->streams, stream))
             rc = es_saved_projection_check(db, p, err);
         if (p->lacks_events)
-            es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                    "%.*s: projection %s cannot go on, because it must be rebuilt, and older events were removed. %s",
-                    (int)subject.len, subject.at, p->name, ES_REBUILD_ADVICE);
+            warn_of_projection(stream, fmt_text(p->name));
     }
     es_saved_projections_release(&all);
     return rc;
@@ -147,9 +154,36 @@ void es_warn_of_stranded_by_schemas(esdb *db, uint64_t end, const char *way_back
 
 /* ---- restores ---- */
 
-void es_warn_of_stranded_by_restore(esdb *from, esdb *to) {
-    struct search s = {.before = {.db = from, .as_of = UINT64_MAX}, .now = {.db = to, .as_of = UINT64_MAX}};
-    examine_all(&s, examine_with_deleted);
+/* A reader counts if it could go on at the end of the backup, or at the restored point. */
+static void examine_restored(struct search *s, struct esdb_text stream) {
+    examine_with_deleted(s, stream);
+    if (s->restored_end > 0)
+        examine_as_of(s, stream, s->now.db, s->restored_end - 1);
+}
+
+/* Takes the names from the backup, because the restored store may have no state at all of a projection. */
+static int warn_of_restored_projections(esdb *from, esdb *to, struct esdb_error *err) {
+    struct esdb_text *streams;
+    size_t count;
+    int rc = es_stream_names(from, FMT_TEXT(FMT_FOLD_PREFIX), &streams, &count, err);
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        const struct esdb_text name = fmt_name_after(streams[i], FMT_FOLD_PREFIX);
+        bool is_stranded;
+        rc = es_projection_is_stranded(to, name, &is_stranded, err);
+        if (is_stranded)
+            warn_of_projection(FMT_TEXT("the restored store"), name);
+    }
+    free(streams);
+    return rc;
+}
+
+void es_warn_of_stranded_by_restore(esdb *from, esdb *to, uint64_t end) {
+    struct search s = {
+        .before = {.db = from, .as_of = UINT64_MAX}, .now = {.db = to, .as_of = UINT64_MAX}, .restored_end = end};
+    struct esdb_error why = {0};
+    examine_all(&s, examine_restored);
     for (ES_EACH(stranded, state, s.found)) {
         char streams[ES_WARNING_ROOM], saver[ES_SAVER_ROOM];
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
@@ -157,13 +191,8 @@ void es_warn_of_stranded_by_restore(esdb *from, esdb *to) {
                 "if they are archived, let it save a new one from the archives, or else restore to a later point",
                 es_few_streams_print(&state->streams, streams), es_name_saver(state->kind.fold, saver));
     }
+    es_pass_on(&s.doubt, warn_of_restored_projections(from, to, &why), &why);
     finish(&s);
-}
-
-void es_warn_of_restored_projections(esdb *db) {
-    struct esdb_error why = {0};
-    if (warn_of_projections(db, FMT_TEXT("the restored store"), false, &why) != 0)
-        es_warn(ES_WARN_AFFECTED_CONSUMERS, "cannot tell whether a projection can go on: %s", why.text);
 }
 
 /* ---- one stream ---- */
@@ -201,6 +230,6 @@ void es_warn_of_stranded_by_undeletion(esdb *db, struct esdb_text stream, uint64
     struct search s = search_from(db, end);
     examine_with_deleted(&s, stream);
     warn_of_hidden(&s, "does not count for the undeleted stream");
-    es_pass_on(&s.doubt, warn_of_projections(db, stream, true, &why), &why);
+    es_pass_on(&s.doubt, warn_of_projections(db, stream, &why), &why);
     finish(&s);
 }

@@ -11,11 +11,8 @@
 /* way_back: how to undo the change. */
 void es_warn_of_stranded_by_schemas(esdb *db, uint64_t end, const char *way_back);
 
-/* `to` is an earlier state of `from`, whose snapshots of that time a policy may have removed since. */
-void es_warn_of_stranded_by_restore(esdb *from, esdb *to);
-
-/* Likewise for the projections of that store, whose states of that time compaction may have emptied. */
-void es_warn_of_restored_projections(esdb *db);
+/* `to` has the log of `from` up to `end`. Scavenges may since have removed the snapshots and the states of projections of that time. */
+void es_warn_of_stranded_by_restore(esdb *from, esdb *to, uint64_t end);
 
 /* Also names those that the deletion had hidden and that have not come back, and the projections that cannot be rebuilt. */
 void es_warn_of_stranded_by_undeletion(esdb *db, struct esdb_text stream, uint64_t end);

@@ -364,3 +364,16 @@ projection_outlives_events() {
     refute_output --partial 'projection before'
     gives 3 old --name before --strict
 }
+
+@test "a fold that was replaced and runs again saves at once, so that a pruning spares it" {
+    outlive_events a
+    new a --keep-state="$kind" --save-snapshot
+    gives 3 old a --save-snapshot=100
+    before=$(esdb-read '$snapshot:a' --count)
+    gives 3 old a --save-snapshot
+    gives "$before" esdb-read '$snapshot:a' --count
+    put a 4
+    new a --save-snapshot
+    esdb-snapshot prune -q --keep 1 a
+    gives 7 old a --strict
+}

@@ -7,3 +7,9 @@ load ../lib/load
     assert_success
     assert_output '3 seeds pass, 0 fail'
 }
+
+@test "a restore names the states that it strands, also if the backup has no usable one" {
+    for seed in 3001 3018 3100; do
+        "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed "$seed" 3>&-
+    done
+}
