@@ -24,11 +24,11 @@ from typing import NamedTuple
 from big_questions import read_afresh, shell
 
 TEXTS = [  # name, targets against ripgrep and against release 1.4, log, options of esdb and of ripgrep
-    ("find-text", 0.6, 1.5, "json", "--grep $ID", "-F $ID"),
-    ("find-any-case", 2, 2.4, "json", "-i --grep $ID", "-iF $ID"),
-    ("find-equal", 0.6, 1.4, "json", """--select '.data.request_id == "$ID"'""", "-F $ID"),
-    ("find-contains", 0.6, 1.4, "json", """--select '.data.request_id | contains("$ID")'""", "-F $ID"),
-    ("find-path", 0.4, 3.5, "text", "--grep /api/carts/4242", "-F /api/carts/4242"),
+    ("find-text", 0.5, 1.5, "json", "--grep $ID", "-F $ID"),
+    ("find-any-case", 0.5, 2.4, "json", "-i --grep $ID", "-iF $ID"),
+    ("find-equal", 0.5, 1.4, "json", """--select '.data.request_id == "$ID"'""", "-F $ID"),
+    ("find-contains", 0.5, 1.4, "json", """--select '.data.request_id | contains("$ID")'""", "-F $ID"),
+    ("find-path", 0.35, 3.5, "text", "--grep /api/carts/4242", "-F /api/carts/4242"),
 ]
 PATTERNS = [  # log, options, pattern
     ("text", "", "timeout|refused|denied"),
