@@ -1,14 +1,17 @@
 /* link_edit.c: esdb-link create, start, stop and delete. */
 #include "cmd/link/link_actions.h"
 #include "cmd/select/time_hints.h"
+#include "libcore/append/second_look.h"
 #include "libcore/retention/parked_copies.h"
 
 int cmd_link_create(esdb *db, const struct link_request *r) {
     struct esdb_link_definition d = {
         .selection = &r->selection, .program = fmt_text(r->program), .timeout_ms = (uint32_t)r->timeout_ms};
     struct esdb_error err = {0};
-    int rc = cmd_find_from(db, &r->from, &d.start, &err);
+    int rc = es_confirm_before_look(db, &err);
 
+    if (rc == 0)
+        rc = cmd_find_from(db, &r->from, &d.start, &err);
     if (rc == 0)
         rc = esdb_link_create(db, fmt_text(r->names[0]), &d, &err);
     if (rc == 0)

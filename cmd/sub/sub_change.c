@@ -34,15 +34,15 @@ static void say(const struct sub_request *r, const char *name, const char *done,
     cmd_print_record(b);
 }
 
-static int open_for_change(esdb *db, const struct sub_request *r, const char *name, bool needs_selector,
-                           esdb_subscription **out, struct esdb_error *err) {
+static int open_for_change(esdb *db, const char *name, bool needs_selector, esdb_subscription **out,
+                           struct esdb_error *err) {
     struct es_change_look look = {.db = db};
     int rc;
 
     do
         rc = needs_selector ? esdb_subscription_open(db, fmt_text(name), 0, out, &look.why)
                             : es_sub_open_even_without_selector(db, fmt_text(name), out, &look.why);
-    while (!r->dry_run && es_needs_second_look(&look, &rc));
+    while (es_needs_second_look(&look, &rc));
     return es_pass_on(err, rc, &look.why);
 }
 
@@ -51,9 +51,11 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     uint64_t start;
-    int rc = cmd_find_from(db, &r->from, &start, &err);
+    int rc = es_confirm_before_look(db, &err);
 
     (void)count; /* the others are in the query */
+    if (rc == 0)
+        rc = cmd_find_from(db, &r->from, &start, &err);
     if (rc == 0)
         rc = esdb_subscription_create(db, fmt_text(name), &r->query, start,
                                       r->group ? ESDB_GROUP_PARTS : r->query.partitions, r->group, &s, &err);
@@ -74,7 +76,7 @@ int cmd_sub_remove(esdb *db, const struct sub_request *r, char **names, int coun
     for (int i = 0; i < count; i++) {
         struct esdb_error err = {0};
         esdb_subscription *s = NULL;
-        int rc = open_for_change(db, r, names[i], false, &s, &err);
+        int rc = open_for_change(db, names[i], false, &s, &err);
 
         if (rc == 0 && (rc = esdb_subscription_remove(s, r->force ? ESDB_FORCE : 0, &err)) == 0)
             say(r, names[i], "remove", NULL, 0);
@@ -108,7 +110,7 @@ int cmd_sub_ack(esdb *db, const struct sub_request *r, char **operands, int coun
     struct esdb_subscription_info info;
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = open_for_change(db, r, name, true, &s, &err);
+    int rc = open_for_change(db, name, true, &s, &err);
 
     if (rc == 0)
         rc = esdb_subscription_ack(s, position, &err);
@@ -181,8 +183,10 @@ int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int cou
     struct es_seek seek = {.epoch_us = from.epoch_us, .flags = r->force ? ESDB_FORCE : 0};
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
-    int rc = open_for_change(db, r, name, true, &s, &err);
+    int rc = r->dry_run ? 0 : es_confirm_before_look(db, &err);
 
+    if (rc == 0)
+        rc = esdb_subscription_open(db, fmt_text(name), 0, &s, &err);
     if (rc == 0)
         rc = cmd_find_from(db, &from, &seek.position, &err);
     if (rc == 0 && r->dry_run)

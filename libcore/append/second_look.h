@@ -25,7 +25,7 @@ struct es_change_look {
  * ESDB_ENOTFOUND or ESDB_ECONFLICT. If the node cannot confirm, *rc and l->why become the error of esdb_confirm(). */
 bool es_needs_second_look(struct es_change_look *l, int *rc);
 
-/* For a change that writes back what it has read: confirms beforehand, on a node. */
+/* For a change that writes what it has read, such as an old limit or the end of the log: confirms beforehand, on a node. */
 int es_confirm_before_look(esdb *db, struct esdb_error *err);
 
 #endif

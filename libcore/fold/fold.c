@@ -225,7 +225,8 @@ int es_fold_begin_with(esdb_fold *f, struct es_fold_state *s, struct esdb_text j
     }
     if (f->kind == ESDB_FOLD_SUM) {
         f->has_summand = true;
-        return es_decimal_parse(json, &s->sum) ? 0 : ESDB_EINVALID;
+        const bool is_number = json.len > 0 && (json.at[0] == '-' || fmt_is_digit(json.at[0]));
+        return is_number && es_decimal_parse(json, &s->sum) ? 0 : ESDB_EINVALID;
     }
     if (f->kind == ESDB_FOLD_COUNT)
         return es_digits_parse(json, &s->count) ? 0 : ESDB_EINVALID;

@@ -269,6 +269,9 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
  * fold has another. is_kept: that state was continued, and not rebuilt. */
 void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept);
 
+/* A state starts from this snapshot of its own: warns if that was taken over from another kind than the one that is named now. */
+void es_fold_check_takeover(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
+
 /* A state starts from this snapshot: warns if the snapshot does not say how it was computed. removed_before: the first version that
  * the stream still has, or 0 if no former kind of snapshot is to be offered. */
 int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot *s,

@@ -346,7 +346,9 @@ int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *er
     if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
         return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
-    if (s->version < 0 || (s->events < every && !s->is_taken_over && !s->was_replaced) || es_fold_is_refused())
+    /* After a change, a stream that is still whole needs a snapshot of the new kind too, before a scavenge trusts the old one. */
+    const bool is_urgent = s->is_taken_over || s->was_replaced || (f->former_kind.at && s->snapshot_version < 0);
+    if (s->version < 0 || (s->events < every && !is_urgent) || es_fold_is_refused())
         return ESDB_END;
     /* A snapshot would hide a gap from later folds. */
     int rc = f->accepts_losses ? 0 : es_fold_check_no_gap(db, es_fold_name(f, s), s->begin, (uint64_t)s->version, err);

@@ -165,6 +165,8 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
         is_former = rc == 0;
         rc = rc == ESDB_ENOTFOUND ? 0 : rc;
     }
+    if (rc == 0 && s.memory && !is_former)
+        es_fold_check_takeover(f, stream, &s);
     if (rc == 0 && s.memory)
         rc = begin_with(&search, &s, is_former, err);
     if (rc == 0 && s.memory)

@@ -79,6 +79,9 @@ static inline bool es_link_may_repeat(const esdb_link *l) {
 /* Like esdb_link_open(), but also succeeds if the link does not exist. */
 int es_link_load(esdb *db, struct esdb_text name, esdb_link **out, struct esdb_error *err);
 
+/* esdb_link_names(). With accepts_damage, it leaves out a link whose name cannot be read. */
+int es_link_names(esdb *db, bool accepts_damage, struct esdb_text **names, size_t *count, struct esdb_error *err);
+
 /* Fail with ESDB_ENOTFOUND if the link does not exist; the second also with ESDB_EUSAGE if it has no program. */
 int es_link_must_exist(const esdb_link *l, struct esdb_error *err);
 int es_link_must_have_program(const esdb_link *l, struct esdb_error *err);

@@ -23,11 +23,11 @@ int esdb_link_open(esdb *db, struct esdb_text name, esdb_link **out, struct esdb
     return rc;
 }
 
-int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
+int es_link_names(esdb *db, bool accepts_damage, struct esdb_text **names, size_t *count, struct esdb_error *err) {
     const struct esdb_text prefix = fmt_text(FMT_LINK_DEFINITION_PREFIX);
     struct esdb_text *all;
     size_t all_count, kept = 0;
-    int rc = es_stream_names(db, prefix, &all, &all_count, err);
+    int rc = (accepts_damage ? es_readable_stream_names : es_stream_names)(db, prefix, &all, &all_count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < all_count; i++) {
@@ -41,6 +41,10 @@ int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct es
     *names = all;
     *count = kept;
     return 0;
+}
+
+int esdb_link_names(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err) {
+    return es_link_names(db, false, names, count, err);
 }
 
 int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *from, uint64_t step_max,

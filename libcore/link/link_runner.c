@@ -185,7 +185,12 @@ static int add_named(struct runner *r, struct esdb_error *err) {
 static int add_all(struct runner *r, struct esdb_error *err) {
     struct esdb_text *names;
     size_t count;
-    int rc = esdb_link_names(r->db, &names, &count, err);
+    struct esdb_error why = {0};
+    int rc = esdb_link_names(r->db, &names, &count, &why);
+    if (rc != ESDB_ECORRUPT)
+        es_pass_on(err, rc, &why);
+    else if ((rc = es_link_names(r->db, true, &names, &count, err)) == 0)
+        tell(r, "a link may be missing: %s", why.text);
     if (rc < 0)
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++)

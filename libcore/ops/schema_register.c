@@ -57,8 +57,7 @@ static void warn_of_stopped_projections(esdb *db, struct esdb_text type, uint64_
         if (p->lacks_events)
             es_warn(ES_WARN_AFFECTED_CONSUMERS,
                     "%.*s: projection %s cannot go on, because it must be rebuilt, and older events were removed. %s "
-                    "To keep "
-                    "its state, %s",
+                    "To keep its state, run it once with --keep-state, or %s",
                     (int)type.len, type.at, p->name, ES_REBUILD_ADVICE, way_back);
     }
     es_saved_projections_release(&all);

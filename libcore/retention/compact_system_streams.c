@@ -14,6 +14,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/needs.h"
 #include "libcore/retention/retention.h"
 #include "libcore/snapshot/spared.h"
 #include "libcore/subscription/parked.h"
@@ -224,12 +225,36 @@ bool es_superseded_empties(const struct es_superseded *s, const struct fmt_event
            !is_spared(s, e->version);
 }
 
+/* Returns whether the record is a fold's snapshot for which a corrected state has been saved. */
+static bool is_corrected(const struct es_snapshot_kind *kind, uint64_t record) {
+    const struct es_snapshot_place old = kind->correction.end > 0 ? kind->latest : kind->overwritten;
+    return kind->fold.len > 0 && old.end > 0 && old.record == record;
+}
+
+/* Whoever has corrected a state to remove data from it must learn that the states of other folds may still have them. */
+static void warn_of_other_states(const struct es_superseded *s, struct esdb_text stream,
+                                 const struct es_snapshot_kind *corrected) {
+    for (ES_EACH(es_snapshot_kind, other, s->kinds.list)) {
+        char saver[ES_SAVER_ROOM];
+        const struct es_snapshot_place kept = other->latest;
+        if (other != corrected && kept.end > 0 && kept.record < s->emptied_before && is_spared(s, kept.record) &&
+            other->correction.end == 0 && other->overwritten.end == 0 && kept.record != corrected->correction.record)
+            es_warn_once(ES_WARN_REMAINING_COPIES,
+                         "%.*s: a state was corrected, but the policy spares the snapshot of version %" PRIu64
+                         ", which %s needs. If that has data that must go, correct it too, or delete it with "
+                         "esdb-snapshot delete --at",
+                         (int)stream.len, stream.at, kept.end - 1, es_name_saver(other->fold, saver));
+    }
+}
+
 /* Only a fold without an initial state and without upcasting continues from the state that a program has saved in place of its own. */
 void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e) {
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
     if (e->version >= s->emptied_before || !es_snapshot_kinds_lack_events(&s->kinds))
         return;
     for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
+        if (is_corrected(kind, e->version))
+            warn_of_other_states(s, stream, kind);
         const bool is_choosy =
             fmt_text_find(kind->fold, FMT_TEXT(" init ")) || fmt_text_find(kind->fold, FMT_TEXT(" upcast"));
         if (is_choosy && !kind->is_replaced && kind->fitting.record == e->version &&

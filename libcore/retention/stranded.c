@@ -170,8 +170,10 @@ static int warn_of_restored_projections(esdb *from, esdb *to, struct esdb_error 
         return rc;
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct esdb_text name = fmt_name_after(streams[i], FMT_FOLD_PREFIX);
+        struct esdb_error why = {0};
         bool is_stranded;
-        rc = es_projection_is_stranded(to, name, &is_stranded, err);
+        rc = es_projection_is_stranded(to, name, &is_stranded, &why);
+        rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why); /* the restore has reported a lost selector */
         if (is_stranded)
             warn_of_projection(FMT_TEXT("the restored store"), name);
     }

@@ -66,6 +66,9 @@ static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e,
     if (place.end > kind->latest.end) {
         kind->latest = place;
         kind->correction = correction_of(k, place);
+        kind->overwritten = (struct es_snapshot_place){0};
+    } else if (place.end == kind->latest.end && kind->overwritten.end == 0) {
+        kind->overwritten = place;
     }
     if (!fold.at && !own.is_aggregate && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
         return es_fail(err, -ENOMEM, "snapshots");

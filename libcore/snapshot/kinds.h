@@ -20,8 +20,9 @@ struct es_snapshot_kind {
     bool is_aggregate;
     struct es_snapshot_place latest;  /* of the highest version, and of those the last one saved */
     struct es_snapshot_place fitting; /* likewise among those that fit the schemas */
-    struct es_snapshot_place
-        correction;   /* a program's snapshot that has since been saved for the version of `latest` */
+    /* A program's snapshot that has since been saved for the version of `latest`, and the one of this kind that `latest` has
+     * been saved over. Either may be how a user has removed data from the state. */
+    struct es_snapshot_place correction, overwritten;
     bool is_replaced; /* since it last saved one, another fold has taken its state over with --keep-state */
 };
 
@@ -33,9 +34,8 @@ struct es_snapshot_kinds {
     uint64_t begin, first; /* the stream begins with this version, and the log has it from that one on */
 
     struct es_pool texts;
-    struct es_buffer
-        by_programs;       /* struct es_snapshot_place: the snapshots that are neither a fold's nor an aggregate's */
-    esdb_schemas *schemas; /* NULL: not needed yet */
+    struct es_buffer by_programs; /* struct es_snapshot_place: neither a fold's nor an aggregate's */
+    esdb_schemas *schemas;        /* NULL: not needed yet */
 };
 void es_snapshot_kinds_release(struct es_snapshot_kinds *k);
 

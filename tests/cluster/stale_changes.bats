@@ -153,6 +153,17 @@ all_succeed_when_r_returns() {
     assert_equal "$(esdb-stream set | jq .max_count)" 1000
 }
 
+@test "a subscription that is created at the end, or moved there, skips the events that its node lacked" {
+    with_replica
+    stop_r
+    add old 3
+    while_behind esdb-sub seek mail end
+    while_behind esdb-sub create late old --from end
+    all_succeed_when_r_returns
+    assert_empty_stdout esdb-tail --name mail --once
+    assert_empty_stdout esdb-tail --name late --once
+}
+
 @test "the server of a stopped node answers such changes with 503" {
     with_replica
     start_server --insecure-no-token

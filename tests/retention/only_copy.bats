@@ -136,6 +136,24 @@ purge() {
     assert_regex "$stderr" 'warning: a: the fold "tagged init [0-9a-f]+" cannot go on.*-m fold='
 }
 
+@test "the policy that removes a corrected snapshot names, once, the other states that it spares" {
+    local correction
+    for correction in by=hand fold=tagged; do
+        put "$correction" 1 10
+        seeded --save-snapshot "$correction"
+        put "$correction" 11 11
+        plain --save-snapshot "$correction"
+        esdb-scavenge -q --keep 2 "$correction"
+        echo '{}' | esdb-snapshot save -q --version 10 -m "$correction" "$correction"
+        esdb-stream set --max-count 1 "\$snapshot:$correction"
+        seal
+        run -0 esdb-scavenge -q --strict
+        assert_output --regexp 'spares the snapshot of version 9, which the fold "tagged init .*\[remaining-copies\]$'
+        seal
+        assert_silent esdb-scavenge -q
+    done
+}
+
 @test "deleting a snapshot names the fold that it strands, and how to print its state" {
     outlive_events
     assert_silent esdb-snapshot delete -q --at 13 a

@@ -163,6 +163,17 @@ assert_short_reads_fail() {
     assert_equal "$CODE" 200
 }
 
+@test "links go on beside a damaged name, and say that one may be missing" {
+    add orders 1
+    esdb-link create copies orders --jq .
+    add unrelated 1
+    add later 1
+    spoil_name unrelated
+    run_split esdb-link run --once
+    assert_regex "$status $stderr" '^0 .*a link may be missing'
+    assert_equal "$(esdb-read --link copies --count)" 1
+}
+
 @test "a salvage names the kinds of records that may be lost" {
     esdb-token keygen key | xargs esdb-token trust
     esdb-stream set --max-count 2 orders

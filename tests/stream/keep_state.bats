@@ -377,3 +377,26 @@ projection_outlives_events() {
     esdb-snapshot prune -q --keep 1 a
     gives 7 old a --strict
 }
+
+@test "a sum refuses a state that is no number" {
+    put a '{"n":1}'
+    esdb-fold a --name p
+    run -8 esdb-fold --name p --keep-state --sum .data.n
+    gives '{"n":1}' esdb-fold --name p
+}
+
+@test "naming another kind than the one that was taken over gets a warning" {
+    outlive_events a
+    new a --keep-state="$kind" --save-snapshot
+    run -9 new a --keep-state=tagged --strict
+    assert_output --partial "which has the state of the kind \"$kind\""
+}
+
+@test "a stream that is still whole gets a snapshot of the new kind, whatever the interval" {
+    outlive_events s-cut
+    put s-whole 1 2
+    old s-whole --save-snapshot
+    new --per-stream 's-*' --keep-state="$kind" --save-snapshot=100
+    cut_before 2 s-whole
+    gives 30 new s-whole --strict
+}
