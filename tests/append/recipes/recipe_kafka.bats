@@ -224,3 +224,11 @@ overflow() {
     assert_equal "$(esdb-read events-1 --reverse -n 1 --jq .data.offset)" 11
     RESUME=other assert_silent unless_it_hangs from-kafka
 }
+
+@test "a topic that was empty and is created again is imported from its beginning" {
+    partition_has 4
+    assert_silent from-kafka
+    partition_has 0 0 1 2 3 4 5
+    assert_silent from-kafka
+    assert_equal "$(esdb-read events-0 --count)" 6
+}
