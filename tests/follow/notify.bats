@@ -185,6 +185,13 @@ in_unit() {
     assert_equal "$(esdb-tail --name mailer --once)" "$(<journal)"
 }
 
+@test "its advice skips nothing that another partition has yet to handle" {
+    for stream in a b c d e f; do events 1 $stream; done | esdb-append -q
+    esdb-tail --name mailer --all --partition 1/2 --once >out
+    in_unit --name mailer --partition 1/2
+    assert_file_contains said 'esdb-sub seek mailer pos:0 '
+}
+
 @test "it also warns by address" {
     esdb-append -q -t T --no-data s
     start_server
