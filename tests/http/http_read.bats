@@ -280,7 +280,8 @@ same_as() {
 }
 
 @test "upcasts and reducers stay compiled, and follow schemas, erasures and a replaced store" {
-    local reduce='[.,$event.data.m]' path='/state/s?upcast&reduce=%5B.,$event.data.m%5D' helpers
+    local reduce='[limit(2;.,$event.data.m)]' # only libjq has limit
+    local path='/state/s?upcast&reduce=%5Blimit(2%3B.,$event.data.m)%5D' helpers
     printf '{"event_type":"A","data":{"n":%d}}\n' 1 2 | esdb-append -q s
     esdb-schema register -q A --version 2 --step-jq '1=.data.m = .data.n'
     start_server
