@@ -8,6 +8,7 @@
 #include "format/text/json_path.h"
 
 #define SHORT_NAME_MAX 3 /* bytes */
+#define SHORT_KEY_MAX 6  /* two edits make another word of such a key, as errno of error */
 
 /* ---- similar names ---- */
 
@@ -65,9 +66,13 @@ static void offer_keys(struct es_nearest_name *similar, struct esdb_text object)
     struct fmt_json_walk walk;
 
     fmt_json_walk_init(&walk, object);
-    while (fmt_json_next_member(&walk, &key, &value))
-        if (!memchr(key.at, '\\', key.len))
-            cmd_offer_similar_name(similar, fmt_json_body(key));
+    while (fmt_json_next_member(&walk, &key, &value)) {
+        const struct esdb_text name = fmt_json_body(key);
+
+        if (!memchr(name.at, '\\', name.len) &&
+            (name.len > SHORT_KEY_MAX || es_edit_distance(similar->given, name) <= 1))
+            cmd_offer_similar_name(similar, name);
+    }
 }
 
 static bool examine_field(struct cmd_field_evidence *seen, const struct es_path *path, const struct esdb_event *e) {

@@ -108,6 +108,7 @@ is_type() { echo "error is a type, and none of the sampled events has it in $1; 
 nginx --select '.data.status == 404'
 nginx --select '.data.exception != null'
 nginx --select '.data.ms > 500'
+nginx --select '.data.state != null'
 nginx --select '(.data.messages // .data.message) == "x"'
 nginx --select '.event_type == "error" and .data.status == 404'
 nginx --select '.data.status == 404 and IN(.event_type; "error")'
