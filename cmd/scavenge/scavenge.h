@@ -86,8 +86,11 @@ int cmd_show_estimates(esdb *db, const struct cmd_scavenge_request *q);
 void cmd_show_erased(const struct cmd_scavenge_request *q, struct esdb_text id, uint64_t count);
 void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_event *e);
 
-/* At a terminal, says how many events of an applied plan still take space, and until when. Returns whether there are any. */
-bool cmd_show_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p);
+/* Counts the events of an applied plan that will still take space, if a person is to be told. Call it before the compaction. */
+uint64_t cmd_count_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p);
+
+/* Says that number, and when the space comes back. Returns whether there are any. */
+bool cmd_show_hidden(const struct cmd_scavenge_request *q, uint64_t hidden);
 
 /* has_hidden: as cmd_show_hidden() has returned. */
 void cmd_show_compaction(const struct cmd_scavenge_request *q, const struct esdb_compaction *c, bool has_hidden);

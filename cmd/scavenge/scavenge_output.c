@@ -186,10 +186,11 @@ void cmd_show_selected(const struct cmd_scavenge_request *q, const struct esdb_e
     cmd_out_text(cmd_stdout(), q->dry_run ? ") would be erased\n" : ") erased\n");
 }
 
-bool cmd_show_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p) {
-    if (q->quiet || q->json || q->plan || q->dry_run)
-        return false;
-    const uint64_t hidden = es_plan_count_hidden(db, p, !q->no_compact);
+uint64_t cmd_count_hidden(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p) {
+    return q->quiet || q->json || q->plan || q->dry_run ? 0 : es_plan_count_hidden(db, p, !q->no_compact);
+}
+
+bool cmd_show_hidden(const struct cmd_scavenge_request *q, uint64_t hidden) {
     const char *when = q->no_compact ? "a later scavenge reclaims the space"
                                      : "a scavenge reclaims the space once the active segment is full, at the latest";
     if (hidden > 0)

@@ -382,10 +382,11 @@ static int reclaim(esdb *db, const struct cmd_scavenge_request *q, const esdb_pl
     struct cmd_compactions c = {.usable_before = es_usable_space(db)};
     struct esdb_error reported = {0};
     const int archived = q->where ? forget_archived(db, q->where, &reported) : 0;
+    const uint64_t hidden = p ? cmd_count_hidden(db, q, p) : 0;
     cmd_compact(db, q, false, &c);
     if (size_step)
         status = graver(status, size_step(db, q, &c));
-    finish_compactions(db, q, &c, p && cmd_show_hidden(db, q, p));
+    finish_compactions(db, q, &c, cmd_show_hidden(q, hidden));
     /* Compaction examines the directory of a policy too, and then meets the same failure outside the store's files. */
     const bool is_repeated = c.rc == reported.code && !c.err.file[0];
     if (c.rc < 0 && !(archived != 0 && (c.rc == ESDB_EINCOMPLETE || is_repeated)))
@@ -416,7 +417,7 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     if (has_failed && is_cut_off)
         status = reclaim(db, q, NULL, status, NULL);
     else if (!has_failed && !will_compact(q))
-        cmd_show_hidden(db, q, p);
+        cmd_show_hidden(q, cmd_count_hidden(db, q, p));
     else if (!has_failed && applies_limits)
         status = reclaim(db, q, p, status, cmd_shrink_to_size);
     else if (!has_failed)

@@ -237,8 +237,9 @@ static void warn_of_other_states(const struct es_superseded *s, struct esdb_text
     for (ES_EACH(es_snapshot_kind, other, s->kinds.list)) {
         char saver[ES_SAVER_ROOM];
         const struct es_snapshot_place kept = other->latest;
-        if (other != corrected && kept.end > 0 && kept.record < s->emptied_before && is_spared(s, kept.record) &&
-            other->correction.end == 0 && other->overwritten.end == 0 && kept.record != corrected->correction.record)
+        const bool is_correction = corrected->correction.end > 0 && kept.record == corrected->correction.record;
+        const bool is_unchanged = !is_correction && other->correction.end == 0 && other->overwritten.end == 0;
+        if (is_unchanged && kept.end > 0 && kept.record < s->emptied_before && is_spared(s, kept.record))
             es_warn_once(ES_WARN_REMAINING_COPIES,
                          "%.*s: a state was corrected, but the policy spares the snapshot of version %" PRIu64
                          ", which %s needs. If that has data that must go, correct it too, or delete it with "

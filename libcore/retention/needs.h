@@ -106,7 +106,7 @@ int es_needs_warn_of_holder(esdb *db, const esdb_plan *candidates, uint64_t posi
  * have snapshots, that one may merely have been too quiet for esdb-fold --save-snapshot=N. This names such streams. */
 void es_hint_at_unsaved_streams(esdb *db, const esdb_plan *p, bool is_dry_run);
 
-/* Counts the events that an applied plan has hidden; after a compaction, only those in the active segment. */
-uint64_t es_plan_count_hidden(esdb *db, const esdb_plan *p, bool is_compacted);
+/* Counts the events that an applied plan has hidden. If a compaction is to follow, only those in the active segment count. */
+uint64_t es_plan_count_hidden(esdb *db, const esdb_plan *p, bool will_compact);
 
 #endif

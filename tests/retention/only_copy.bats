@@ -288,3 +288,15 @@ purge() {
     assert_line --partial '9 events removed from 1 segment,'
     refute_output --partial hidden
 }
+
+@test "the events that a scavenge removes at once do not count as hidden" {
+    local hidden removed
+    put a 1 1500
+    at_terminal 'esdb-scavenge --no-require-snapshot --keep 1 a'
+    hidden=$(grep -o '[0-9]* events\? hidden' <<<"$output") || hidden=0
+    removed=$(grep -o '[0-9]* events removed' <<<"$output")
+    assert_equal $((${hidden%% *} + ${removed%% *})) 1499
+    put b 1 10
+    at_terminal 'esdb-scavenge --no-require-snapshot --keep 1 b'
+    assert_line --partial '9 events hidden'
+}

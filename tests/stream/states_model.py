@@ -199,7 +199,8 @@ class World:
         refusal = self.project()
         if not refusal:
             return
-        if not re.search(r'projection total cannot go on', said):
+        overtaken = re.search(r'(item-\d): retention removed events .* before they were read', refusal)
+        if not re.search(r'projection total cannot go on', said) and not (overtaken and re.search(f'{overtaken[1]}: (may )?lacks? .*versions', said)):
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
             refusal = self.project('--keep-state')
