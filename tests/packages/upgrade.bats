@@ -34,7 +34,8 @@ assert_as_released() {
         sed -n "/^Description=/d; s|/usr/local|@PREFIX@|; s/ \$ESDB_CHECK$//; s/ 123 124 126 127$//; s/Burst=400$/Burst=20/; s/^[A-Z]/$unit &/p" "$units/$unit"
     done | sed '/ Wants=/s/ esdb-daemons.target$//' |
         grep -v -e ' Environment=ESDB_STAY_STOPPED=1$' -e ' After=esdb-daemons.target$' -e ' Before=esdb-daemons.target$' \
-        -e ' ExecReload=' -e ' KillMode=mixed$' -e ' LimitCORE=0$' -e ' ReadWritePaths=-/var/lib/esdb$' >directives
+        -e ' ExecReload=' -e ' KillMode=mixed$' -e ' LimitCORE=0$' -e ' ReadWritePaths=-/var/lib/esdb$' \
+        -e ' EnvironmentFile=-/etc/esdb/tail-%I.env$' >directives
     run diff "$released" directives
     assert_success
     assert_file_contains "$units/esdb-httpd@.service" '^User=esdb$'

@@ -1,12 +1,12 @@
 """One Store in several threads and processes."""
 
 import contextlib
-import fcntl
 import multiprocessing
 import os
 import signal
 import subprocess
-from concurrent.futures import ThreadPoolExecutor, wait
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import libesdb
@@ -114,14 +114,11 @@ def test_a_child_does_not_keep_the_requests_of_contending_writers(esdb_store):
         assert requests not in Path('/proc/self/maps').read_text()
         assert not any(os.path.realpath(fd).startswith(requests) for fd in Path('/proc/self/fd').iterdir())
 
-    esdb_store.append('s', NewEvent('T'))
-    # A writer publishes its request if it finds the append lock taken, which is the first byte of the file "lock".
-    with ThreadPoolExecutor(1) as threads, open(f'{esdb_store.path}/lock', 'wb') as lock:
-        fcntl.lockf(lock, fcntl.LOCK_EX, 1)
-        append = threads.submit(esdb_store.append, 's', NewEvent('T'))
+    deadline = time.monotonic() + 600
+    with ThreadPoolExecutor(8) as threads:
         while requests not in Path('/proc/self/maps').read_text():
-            assert not wait([append], timeout=0.01).done
-    append.result()
+            assert time.monotonic() < deadline, 'writers that contend do not combine their requests'
+            list(threads.map(lambda _: esdb_store.append('s', NewEvent('T', b'x' * 2000)), range(100)))
     assert succeeds(fork(child))
 
 
