@@ -7,7 +7,9 @@
 
 /* The members of a group also wait for each other's checkpoints. */
 static inline struct es_interest es_consumer_interest(const struct es_consumer *c) {
-    return c->group ? (struct es_interest){0} : es_cursor_interest(es_consumer_cursor(c));
+    const struct es_interest every_commit = {0};
+
+    return c->group ? every_commit : es_cursor_interest(es_consumer_cursor(c));
 }
 
 /* Like esdb_cursor_wait() for es_consumer_cursor(). */

@@ -27,7 +27,8 @@ int es_link_names(esdb *db, bool accepts_damage, struct esdb_text **names, size_
     const struct esdb_text prefix = fmt_text(FMT_LINK_DEFINITION_PREFIX);
     struct esdb_text *all;
     size_t all_count, kept = 0;
-    int rc = (accepts_damage ? es_readable_stream_names : es_stream_names)(db, prefix, &all, &all_count, err);
+    int rc = accepts_damage ? es_readable_stream_names(db, prefix, &all, &all_count, err)
+                            : es_stream_names(db, prefix, &all, &all_count, err);
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < all_count; i++) {
