@@ -92,6 +92,7 @@ class World:
         self.savers = *self.folds, AGGREGATE
         self.model = Model()
         self.erased = set()
+        self.discarded = set()  # (saver, stream): its last snapshot was deleted on request, so a backup need not have it
         self.serial = 0
         self.mark = None  # a position, and the model at that time
         self.history = []
@@ -276,7 +277,9 @@ class World:
         stream = self.pick_stream()
         versions = [json.loads(line)['version'] for line in self.call('esdb-snapshot', 'list', stream, is_step=False).stdout.splitlines()]
         if versions:
+            lost = set(self.model.lost)
             self.check(self.call('esdb-snapshot', 'delete', '--at', str(self.random.choice(versions[:3])), stream), [stream])
+            self.discarded |= self.model.lost - lost
 
     def edit_fold(self):
         fold = self.random.choice(self.folds)
@@ -341,7 +344,7 @@ class World:
         if not self.mark:
             self.check_projection('')
             last = json.loads(self.call('esdb-read', '--all', '--system', '-r', '-n', '1', is_step=False).stdout)
-            self.mark = last['position'], copy.deepcopy(self.model)
+            self.mark, self.discarded = (last['position'], copy.deepcopy(self.model)), set()
             self.history.append(f'# position {last["position"]}')
             return
         (position, model), self.mark = self.mark, None
@@ -358,7 +361,7 @@ class World:
                    if stream in line and re.search('may lack its snapshot|lacks versions|erased later', line)}
         if '$sub:total' in result.stderr:
             self.give_up_removed()
-        self.check(result, excused=lacking | self.unsaved())
+        self.check(result, excused=lacking | self.discarded | self.unsaved())
         self.check_files()
 
     def play(self, steps):
