@@ -74,8 +74,8 @@ static bool tell_if_renamed_for_it(const struct renaming *r, const struct es_nam
                                    const struct es_union *u, struct esdb_text former) {
     static const char *const remedies[] = {
         [ES_READER_SUBSCRIPTION] = "teach that name to its handler",
-        [ES_READER_PROJECTION] = "teach that name to its program, and run it once with --change, which starts over "
-                                 "and leaves out any removed events, or with --keep-state",
+        [ES_READER_PROJECTION] = ("teach that name to its program, and run it once with --change, which starts over "
+                                  "and leaves out any removed events, or with --keep-state"),
         [ES_READER_LINK] = "teach that name to its readers, and create it again if its own program needs it",
         [ES_READER_VIEW] = "teach that name to its readers"};
     const struct esdb_query *q = reader->selection;

@@ -334,7 +334,7 @@ projection_outlives_events() {
 }
 
 @test "version 1.4 goes on from the snapshots and projections that a changed fold has saved" {
-    needs_release 1.4.0 esdb-fold esdb-verify
+    needs_release 1.4.0 esdb-fold esdb-verify esdb-jq
     outlive_events a --upcast
     projection_outlives_events -t Paid --upcast
     multiply 2
