@@ -111,9 +111,6 @@ static int count_if_named(void *context, const struct esdb_event *e) {
  * Failures are left to its own search to report. */
 static void count_shown(struct erasure *x) {
     struct esdb_query q;
-    bool has_archives = false;
-    if (es_archives_exist(x->db, &has_archives, NULL) < 0 || !has_archives)
-        return;
     esdb_query_init(&q);
     q.flags = ESDB_ALL;
     q.ids = x->ids;
@@ -272,9 +269,11 @@ static int erase(struct erasure *x, struct esdb_error *err) {
     struct esdb_error left = {0};
     uint64_t related = 0;
     bool changed = false;
-    count_shown(x);
+    const bool needs_record = es_erasure_needs_record(x->db); /* asked once, so that nothing is recorded uncounted */
+    if (needs_record)
+        count_shown(x);
     int rc = esdb_end_position(x->db, &x->pass.end, err);
-    if (rc == 0)
+    if (rc == 0 && needs_record)
         rc = note_intended(x, err);
     if (rc == 0)
         rc = erase_logged(x, false, err);

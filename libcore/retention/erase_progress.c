@@ -151,6 +151,13 @@ static bool has_archives(esdb *db, const struct es_archive_notes *notes) {
     return has_some;
 }
 
+bool es_erasure_needs_record(esdb *db) {
+    struct es_erasure_records records;
+    const bool is_needed = es_erasure_records_load(db, &records, NULL) != 0 || has_archives(db, &records.notes);
+    es_erasure_records_release(&records);
+    return is_needed;
+}
+
 static int add_unsearched(esdb *db, const struct es_erasure_records *records, struct es_erasure_record *r, uint64_t end,
                           struct esdb_error *err) {
     es_unsearched_init(&r->backlog, &records->notes, end);

@@ -15,6 +15,9 @@ struct es_erasure_request {
     struct esdb_text source, reason;
 };
 
+/* Returns whether es_erasure_note_intended() would record a request now. True if in doubt. */
+bool es_erasure_needs_record(esdb *db);
+
 /* Records a request before it changes anything, so that an interruption leaves it unfinished. It concerns what is before the
  * position `end`. Does nothing in a store without archives. Returns one of these values, or an error. */
 enum { ES_INTENT_NOT_RECORDED, ES_INTENT_WAS_ON_RECORD, ES_INTENT_RECORDED };
