@@ -30,7 +30,6 @@ setup() {
     recipes_setup
     new_broker
     export BROKERS TOPIC=events HOME=$PWD
-    IMPORTED='events-*'
     unset KCAT_CONFIG KAFKACAT_CONFIG
 }
 
@@ -215,7 +214,8 @@ overflow() {
 @test "the import fails if a partition that was empty at the last run has lost messages, but a first run is silent" {
     assert_silent unless_it_hangs from-kafka
     assert_silent unless_it_hangs from-kafka
-    assert_equal "$(esdb-read gaps-kafka-events-1 --count)" 1
+    assert_equal "$(esdb-read \$gaps:kafka-events-1 --count)" 1
+    assert_empty_stdout esdb-read --all
     overflow 1
     run -1 unless_it_hangs from-kafka
     assert_output --partial 'partition 1 has lost the offsets 0 to '

@@ -206,7 +206,8 @@ for line in server:
     jetstream create EVENTS events
     assert_silent from-nats
     assert_silent from-nats
-    assert_equal "$(esdb-read gaps-nats --count)" 1
+    assert_equal "$(esdb-read \$gaps:nats --count)" 1
+    assert_empty_stdout esdb-read --all
     publish 0 4
     ask PURGE '{"seq":4}'
     run -0 from-nats
