@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "libcore/append/second_look.h"
 #include "libcore/base/error.h"
 #include "libcore/consumer/consumer_wait.h"
 #include "libcore/os/calls.h"
@@ -359,7 +360,7 @@ int es_pull_resume(struct esdb_consumer *t) {
     uint64_t parked = c->parked;
     size_t left = 0;
     /* A node that is behind may know neither that an event was parked, nor what was decided about it. */
-    int rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, &c->err) : 0;
+    int rc = es_confirm_before_look(c->db, &c->err);
 
     assert(t->has_stopped);
     if (rc != 0 || (rc = es_parked_count_undecided(c->sub, &left, &c->err)) != 0 || left > 0)

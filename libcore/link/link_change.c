@@ -8,6 +8,7 @@
 #include "format/text/utf8.h"
 #include "format/tombstone_record.h"
 #include "libcore/append/roll.h"
+#include "libcore/append/second_look.h"
 #include "libcore/link/link_program.h"
 #include "libcore/link/recreated.h"
 #include "libcore/observe/spans.h"
@@ -38,7 +39,7 @@ static int change(esdb *db, struct esdb_text name, const char *state, decide_fn 
         return es_fail(err, rc, "%s", db->path);
     do {
         esdb_link *l = NULL;
-        rc = db->settings.replicated ? esdb_confirm(db, db->lock_timeout_ms, err) : 0;
+        rc = es_confirm_before_look(db, err);
         if (rc == 0)
             rc = es_link_load(db, name, &l, err);
         if (rc == 0)

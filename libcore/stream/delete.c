@@ -288,7 +288,7 @@ static int carry_out(const struct change *c, esdb_batch *b, struct esdb_receipt 
             rc = refuse(c, ESDB_EUNAVAILABLE, "is being appended to; nothing was changed, try again", err);
         else if (is_meta || why.actual < 0) {
             flags = ESDB_USE_RESERVE; /* wait for the conflicting events, so that the next attempt sees them */
-            rc = c->db->settings.replicated ? esdb_confirm(c->db, c->db->lock_timeout_ms, err) : 0;
+            rc = es_confirm_before_look(c->db, err);
             if (rc == 0)
                 rc = look(c, &s, err);
         } else {

@@ -1,4 +1,5 @@
 /* lease.c: leases of subscriptions in replicated stores. See lease.h and subscription.h. */
+#include "libcore/append/second_look.h"
 #include "libcore/base/wait.h"
 #include "libcore/files/raft_state.h"
 #include "libcore/os/calls.h"
@@ -20,7 +21,7 @@ int es_sub_find_node(esdb_subscription *s, struct esdb_error *err) {
 }
 
 int es_sub_catch_up(esdb_subscription *s, struct esdb_error *err) {
-    return s->db->settings.replicated ? esdb_confirm(s->db, s->db->lock_timeout_ms, err) : 0;
+    return es_confirm_before_look(s->db, err);
 }
 
 /* ---- the contender ---- */
