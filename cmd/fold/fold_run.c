@@ -79,6 +79,11 @@ static const char *other_remedy(const struct cmd_fold_request *r, const esdb_fol
     return es_fold_archive_advice(fold);
 }
 
+/* A state that lacks events is never saved, so --no-snapshot alone would be refused again. */
+static bool is_told_to_save(const struct cmd_fold_request *r) {
+    return r->options.flags & ESDB_FOLD_WILL_SAVE;
+}
+
 static void offer_kind(const struct es_former_kind *kind) {
     char versions[64], others[48] = "", time[CMD_TIME_ROOM];
 
@@ -174,8 +179,8 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (rc == ESDB_EINCOMPLETE) {
             if (!note_if_expired(db, r, err.stream_id, &expired)) {
                 cmd_out_flush(cmd_stdout());
-                cmd_message("%s (%s--no-snapshot leaves out the removed events, and folds the rest)", err.text,
-                            other_remedy(r, fold));
+                cmd_message("%s (%s--no-snapshot%s leaves out the removed events, and folds the rest)", err.text,
+                            other_remedy(r, fold), is_told_to_save(r) ? " without --save-snapshot" : "");
             }
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};

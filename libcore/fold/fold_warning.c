@@ -104,16 +104,21 @@ int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const 
 
 void es_fold_check_takeover(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s) {
     const struct esdb_text replaced = fmt_json_get(s->metadata, "replaces");
+    const struct esdb_text own = fmt_json_get(s->metadata, "fold");
     struct esdb_error what = {0};
-    if (!f->former_kind.at || !replaced.at || fmt_json_string_equal(replaced, f->former_kind))
+    char pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[ADVICE_ROOM];
+    if (!f->former_kind.at || !own.at || !replaced.at || fmt_json_string_equal(replaced, f->former_kind))
         return;
     es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
                    "the fold goes on from its own snapshot of version %" PRIu64
                    ", which has the state of the kind %.*s",
                    s->version, (int)replaced.len, replaced.at);
-    warn(f, ES_WARN_SAVED_STATE, &what,
-         "if that was the wrong kind, save the right state over it: print that with the former fold, and give it to "
-         "esdb-snapshot save, with the same version and -m fold=");
+    snprintf(pair, sizeof pair, "fold=%.*s", (int)fmt_json_body(own).len, fmt_json_body(own).at);
+    snprintf(advice, sizeof advice,
+             "if that was the wrong kind, save the right state over it: print that with the former fold, and give it "
+             "to esdb-snapshot save, with the same version and -m %.80s",
+             ES_SHELL_WORD(pair));
+    warn(f, ES_WARN_SAVED_STATE, &what, advice);
 }
 
 void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {

@@ -16,6 +16,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/retention.h"
+#include "libcore/snapshot/snapshot_schemas.h"
 #include "libcore/snapshot/spared.h"
 #include "libcore/subscription/parked.h"
 #include "libcore/subscription/subscription.h"
@@ -200,7 +201,7 @@ static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text s
     int rc = spare_highest(s, db, stream, end_position, err);
     if (rc == 0)
         rc = es_snapshot_kinds_load(&s->kinds, stream, err);
-    if (rc == 0 && es_snapshots_spare(&s->kinds, &s->spared) < 0)
+    if (rc == 0 && es_snapshots_spare(&s->kinds, es_policy_of(&s->policies, stream) != NULL, &s->spared) < 0)
         rc = es_fail(err, -ENOMEM, "snapshots");
     if (rc != 0) {
         *before = 0;
@@ -256,8 +257,7 @@ void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_
     for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
         if (is_corrected(kind, e->version))
             warn_of_other_states(s, stream, kind);
-        const bool is_choosy =
-            fmt_text_find(kind->fold, FMT_TEXT(" init ")) || fmt_text_find(kind->fold, FMT_TEXT(" upcast"));
+        const bool is_choosy = fmt_text_find(kind->fold, FMT_TEXT(" init ")) || es_snapshot_kind_upcasts(kind->fold);
         if (is_choosy && !kind->is_replaced && kind->fitting.record == e->version &&
             es_snapshot_is_followed(&s->kinds, kind->fitting))
             es_warn_once(

@@ -24,7 +24,7 @@ void es_saved_projections_release(struct es_buffer *all);
 /* Sets p->lacks_events if the log no longer has all the events that its state was made from. */
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err);
 
-/* Sets *out if the subscription is a projection that must be rebuilt, and lacks events for that. */
+/* Sets *out if the subscription is a projection that lacks events, either to go on or to be rebuilt. */
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err);
 
 #endif

@@ -38,7 +38,7 @@ static int fits_schemas(struct es_snapshot_kinds *k, const struct es_snapshot_ki
     uint64_t upcast_at;
     const bool upcasts = kind->is_aggregate
                              ? es_json_number(fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE), "upcast_at", &upcast_at)
-                             : kind->fold.len > 0 && checksums.at;
+                             : es_snapshot_kind_upcasts(kind->fold);
     if (!upcasts)
         return 1;
     const int rc = k->schemas ? 0 : esdb_schemas_open(k->db, k->as_of, &k->schemas, err);

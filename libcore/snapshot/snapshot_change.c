@@ -15,6 +15,7 @@
 #include "libcore/query/copies.h"
 #include "libcore/query/link_snapshot.h"
 #include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/snapshot_schemas.h"
 #include "libcore/snapshot/spared.h"
 
 #define ZSTD_LEVEL 3
@@ -250,6 +251,7 @@ static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esd
                           uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_new_snapshot valid = *s;
     struct es_event_room room = {0};
+    struct es_buffer metadata = {0};
     int rc = check_sizes(stream_id, s, err);
     if (rc == 0 && s->json)
         rc = es_json_take(&valid.state, "the state", &room.data, err);
@@ -258,7 +260,10 @@ static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esd
     if (rc == 0 && valid.metadata.at && *valid.metadata.at != '{')
         rc = fail(stream_id, ESDB_EINVALID, "the metadata of a snapshot must be an object", err);
     if (rc == 0)
+        rc = es_snapshot_add_schemas(db, stream_id, &valid, &metadata, err);
+    if (rc == 0)
         rc = encode_and_save(db, stream_id, &valid, as_of_end, read_end, out, err);
+    es_buffer_release(&metadata);
     es_event_room_release(&room);
     return rc;
 }

@@ -1,12 +1,14 @@
 /* snapshot_schemas.c: see snapshot_schemas.h. */
 #include "libcore/snapshot/snapshot_schemas.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "format/checksum.h"
 #include "format/event.h"
 #include "format/text/json_path.h"
+#include "libcore/base/json_object.h"
 #include "libcore/base/number.h"
 #include "libcore/schema/schema_compare.h"
 #include "libcore/snapshot/snapshot.h"
@@ -57,6 +59,57 @@ bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_
             return false;
     }
     return true;
+}
+
+bool es_snapshot_kind_upcasts(struct esdb_text kind) {
+    return kind.at && fmt_text_find(kind, FMT_TEXT(" upcast"));
+}
+
+static bool has_schemas_of_kind(void *kind, struct esdb_text metadata) {
+    const struct esdb_text fold = fmt_json_get(metadata, "fold");
+    return fold.at && fmt_text_equal(fold, *(const struct esdb_text *)kind) && fmt_json_get(metadata, "schemas").at;
+}
+
+static int put_present_schemas(esdb *db, struct es_buffer *out, struct esdb_error *err) {
+    const struct esdb_text all = FMT_TEXT(ES_SNAPSHOT_ALL_TYPES);
+    char room[ES_SCHEMA_CHECKSUM_ROOM];
+    esdb_schemas *schemas;
+    const int rc = esdb_schemas_open(db, UINT64_MAX, &schemas, err);
+    if (rc < 0)
+        return rc;
+    es_object_add_text(out, all, es_snapshot_schema_checksum(schemas, all, room));
+    esdb_schemas_close(schemas);
+    return 0;
+}
+
+static int put_schemas(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_text kind,
+                       struct es_buffer *out, struct esdb_error *err) {
+    const struct esdb_snapshot_query q = {
+        .min_version = version, .max_version = version, .as_of = UINT64_MAX, .no_state = true};
+    struct esdb_snapshot replaced;
+    const int rc = es_snapshot_find(db, stream, &q, has_schemas_of_kind, &kind, &replaced, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? put_present_schemas(db, out, err) : rc;
+    es_buffer_add_text(out, fmt_json_get(replaced.metadata, "schemas"));
+    esdb_snapshot_release(&replaced);
+    return 0;
+}
+
+int es_snapshot_add_schemas(esdb *db, struct esdb_text stream, struct esdb_new_snapshot *s, struct es_buffer *room,
+                            struct esdb_error *err) {
+    const struct esdb_text kind = fmt_json_get(s->metadata, "fold");
+    struct es_buffer schemas = {0};
+    if (!es_snapshot_kind_upcasts(kind) || fmt_json_get(s->metadata, "schemas").at)
+        return 0;
+    int rc = put_schemas(db, stream, s->version, kind, &schemas, err);
+    if (rc == 0 && es_buffer_check(&schemas) == 0 && es_buffer_add_text(room, s->metadata) == 0)
+        es_object_add_json(room, FMT_TEXT("schemas"), es_buffer_text(&schemas));
+    if (rc == 0 && (es_buffer_check(&schemas) < 0 || es_buffer_check(room) < 0))
+        rc = es_fail(err, -ENOMEM, "snapshots");
+    if (rc == 0)
+        s->metadata = es_buffer_text(room);
+    es_buffer_release(&schemas);
+    return rc;
 }
 
 /* ---- of a program ---- */

@@ -4,6 +4,7 @@
 #ifndef ES_SNAPSHOT_SCHEMAS_H
 #define ES_SNAPSHOT_SCHEMAS_H
 
+#include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
 
 /* ---- of a fold, which records a checksum for each type in the member "schemas" ---- */
@@ -16,6 +17,14 @@ struct esdb_text es_snapshot_schema_checksum(const esdb_schemas *schemas, struct
 
 /* `recorded` is the value of that member. */
 bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded);
+
+/* `kind` is the member "fold", if there is one. */
+bool es_snapshot_kind_upcasts(struct esdb_text kind);
+
+/* A state that is corrected by hand names its fold, but not the schemas, without which a fold that upcasts would pass over it. This
+ * adds those of the snapshot that it replaces, or else the present ones. s->metadata then points into `room`. */
+int es_snapshot_add_schemas(esdb *db, struct esdb_text stream, struct esdb_new_snapshot *s, struct es_buffer *room,
+                            struct esdb_error *err);
 
 /* ---- of a program, which records when it has read the schemas. These return 1 if the snapshot fits, 0, or an error. ---- */
 

@@ -67,6 +67,24 @@ outlive_events() {
     assert_equal "$(saved_versions a)" '13 13'
 }
 
+@test "a policy spares the snapshot of a second fold early if the stream has a policy too" {
+    local stream
+    for stream in expiring lasting; do
+        put $stream 1 10
+        seeded --save-snapshot $stream
+        put $stream 11 11
+        plain --save-snapshot $stream
+    done
+    esdb-stream set --max-count 1 '$snapshot:*'
+    esdb-stream set --max-count 11 expiring
+    seal
+    assert_silent esdb-scavenge -q
+    assert_equal "$(saved_versions expiring), $(saved_versions lasting)" '9 10, 10'
+    put expiring 12 12
+    assert_silent esdb-scavenge -q
+    assert_equal "$(esdb-read expiring --count) $(seeded --strict expiring)" '11 112'
+}
+
 @test "version 1.4 reads snapshots between emptied ones" {
     needs_release 1.4.0 esdb-fold esdb-verify
     outlive_events
@@ -128,6 +146,35 @@ purge() {
     local fold=()
     purge -m fold=tagged
     assert_equal "$(esdb-fold --strict a)" '{"n":5}'
+}
+
+@test "a fold that upcasts continues from a corrected state, which depends on the same schemas as the one before" {
+    local fold=(--upcast)
+    purge -m 'fold=tagged upcast'
+    assert_equal "$stderr" ''
+    assert_empty_stderr esdb-schema register Other --version 2 --step-jq 1=.
+    assert_equal "$(upcasting --strict a)" '{"n":5}'
+    warns 'a: the fold "tagged upcast" cannot go on' esdb-schema register T --version 2 --step-jq 1=.
+}
+
+@test "a fold that upcasts has lost its snapshot to a correction, and goes on by the advice" {
+    local fold=(--upcast)
+    purge
+    assert_regex "$stderr" 'the fold "tagged upcast" cannot go on.*-m fold='
+    esdb-snapshot load a | esdb-snapshot save -q --version 5 -m 'fold=tagged upcast' a
+    assert_equal "$(upcasting --strict a)" '{"n":5}'
+}
+
+@test "a policy does not rely on a corrected state that lacks the schemas of its fold" {
+    needs_release 1.4.0 esdb-snapshot
+    put a 1 3
+    upcasting --save-snapshot a
+    esdb-scavenge -q --keep 1 a
+    echo '{}' | "$OLD/esdb-snapshot" save -q --version 2 -m 'fold=tagged upcast' a
+    esdb-stream set --max-count 1 '$snapshot:a'
+    seal
+    esdb-scavenge -q
+    assert_equal "$(upcasting --strict a)" '{"n":3}'
 }
 
 @test "a policy says so if it purges the state of a fold that cannot continue from the corrected one" {
@@ -246,6 +293,20 @@ purge() {
     esdb-stream delete a
     esdb-backup -q backup
     warns 'a: the fold "tagged" cannot go on in the restored store' esdb-backup restore -q --to "pos:$position" backup again
+}
+
+@test "a restore to an earlier point names a projection whose next events were removed later" {
+    local position
+    put a 1 3
+    esdb-fold --name total a
+    put a 4 6
+    position=$(esdb-read --all --system -r -n 1 | jq .position)
+    seal
+    esdb-scavenge -q --no-require-snapshot --ignore-subscriptions --keep 1 a
+    esdb-backup -q backup
+    run_split esdb-backup restore -q --to "pos:$position" backup restored
+    assert_regex "$stderr" 'warning: the restored store: projection total cannot go on'
+    run -9 esdb-fold -S restored --name total
 }
 
 @test "a person is told when a policy takes a quiet stream for a log" {

@@ -390,6 +390,17 @@ projection_outlives_events() {
     new a --keep-state="$kind" --save-snapshot
     run -9 new a --keep-state=tagged --strict
     assert_output --partial "which has the state of the kind \"$kind\""
+    assert_output --partial "with the same version and -m 'fold=$(newest a .fold)')"
+    program_saves a 1 7 -m "fold=$(newest a .fold)"
+    gives 7 new a --keep-state=tagged --strict
+}
+
+@test "a fold that was told to save is not advised an option that would be refused too" {
+    outlive_events a
+    put a 5
+    run -9 new a --no-snapshot --save-snapshot
+    assert_output --partial '(--no-snapshot without --save-snapshot leaves out the removed events'
+    gives 50 new a --no-snapshot
 }
 
 @test "a stream that is still whole gets a snapshot of the new kind, whatever the interval" {

@@ -200,8 +200,7 @@ class World:
         refusal = self.project()
         if not refusal:
             return
-        overtaken = re.search(r'(item-\d): retention removed events .* before they were read', refusal)
-        if not re.search(r'projection total cannot go on', said) and not (overtaken and re.search(f'{overtaken[1]}: (may )?lacks? .*versions', said)):
+        if 'projection total cannot go on' not in said:
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
             refusal = self.project('--keep-state')
