@@ -201,7 +201,7 @@ static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text s
     int rc = spare_highest(s, db, stream, end_position, err);
     if (rc == 0)
         rc = es_snapshot_kinds_load(&s->kinds, stream, err);
-    if (rc == 0 && es_snapshots_spare(&s->kinds, es_policy_of(&s->policies, stream) != NULL, &s->spared) < 0)
+    if (rc == 0 && es_snapshots_spare(&s->kinds, &s->spared) < 0)
         rc = es_fail(err, -ENOMEM, "snapshots");
     if (rc != 0) {
         *before = 0;

@@ -15,15 +15,15 @@ static bool is_loaded_as_aggregate(const struct es_snapshot_kinds *k, const stru
     return true;
 }
 
-int es_snapshots_spare(const struct es_snapshot_kinds *k, bool will_lose_events, struct es_buffer *out) {
-    const bool are_needed = will_lose_events || es_snapshot_kinds_lack_events(k);
+int es_snapshots_spare(const struct es_snapshot_kinds *k, struct es_buffer *out) {
+    const bool lacks_events = es_snapshot_kinds_lack_events(k);
     for (ES_EACH(es_snapshot_kind, kind, k->list)) {
         const bool is_corrected = kind->correction.end > 0;
         if (kind->is_replaced)
             continue;
-        if (is_loaded_as_aggregate(k, kind) || (are_needed && es_snapshot_is_followed(k, kind->latest)))
+        if (is_loaded_as_aggregate(k, kind) || (lacks_events && es_snapshot_is_followed(k, kind->latest)))
             es_buffer_add(out, is_corrected ? &kind->correction : &kind->latest, sizeof kind->latest);
-        if (are_needed && !is_corrected && es_snapshot_is_followed(k, kind->fitting))
+        if (lacks_events && !is_corrected && es_snapshot_is_followed(k, kind->fitting))
             es_buffer_add(out, &kind->fitting, sizeof kind->fitting);
     }
     return es_buffer_check(out);
@@ -58,7 +58,7 @@ int es_snapshot_narrow_pruning(esdb *db, struct esdb_text stream, const struct e
     struct es_buffer all = {0};
     struct es_snapshot_kinds kinds = {.db = db, .as_of = UINT64_MAX};
     int rc = es_snapshot_kinds_load(&kinds, stream, err);
-    if (rc == 0 && es_snapshots_spare(&kinds, false, &all) < 0)
+    if (rc == 0 && es_snapshots_spare(&kinds, &all) < 0)
         rc = es_fail(err, -ENOMEM, "snapshots");
     es_snapshot_kinds_release(&kinds);
     if (rc == 0)

@@ -8,9 +8,8 @@
 
 #include "libcore/snapshot/kinds.h"
 
-/* Adds them to *out, as struct es_snapshot_place, some of them twice. will_lose_events: the stream has a retention policy, so the
- * snapshots are spared as if its first events were gone already. 0 or -ENOMEM. */
-int es_snapshots_spare(const struct es_snapshot_kinds *k, bool will_lose_events, struct es_buffer *out);
+/* Adds them to *out, as struct es_snapshot_place, some of them twice. 0 or -ENOMEM. */
+int es_snapshots_spare(const struct es_snapshot_kinds *k, struct es_buffer *out);
 
 /* Narrows a range of versions to the highest run of snapshots in it that need not be spared. `list` has the candidates, highest
  * version first. ESDB_END: all are spared. */

@@ -67,22 +67,19 @@ outlive_events() {
     assert_equal "$(saved_versions a)" '13 13'
 }
 
-@test "a policy spares the snapshot of a second fold early if the stream has a policy too" {
-    local stream
-    for stream in expiring lasting; do
-        put $stream 1 10
-        seeded --save-snapshot $stream
-        put $stream 11 11
-        plain --save-snapshot $stream
-    done
-    esdb-stream set --max-count 1 '$snapshot:*'
-    esdb-stream set --max-count 11 expiring
+@test "a policy removes the snapshot of a former fold while all events exist, so their later removal is silent" {
+    put a 1 10
+    seeded --save-snapshot a
+    put a 11 11
+    plain --save-snapshot a
+    esdb-stream set --max-count 1 '$snapshot:a'
+    esdb-stream set --max-count 11 a
     seal
     assert_silent esdb-scavenge -q
-    assert_equal "$(saved_versions expiring), $(saved_versions lasting)" '9 10, 10'
-    put expiring 12 12
+    assert_equal "$(saved_versions a)" 10
+    put a 12 30
+    plain --save-snapshot a
     assert_silent esdb-scavenge -q
-    assert_equal "$(esdb-read expiring --count) $(seeded --strict expiring)" '11 112'
 }
 
 @test "version 1.4 reads snapshots between emptied ones" {
