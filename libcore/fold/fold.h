@@ -269,8 +269,9 @@ void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
  * fold has another. is_kept: that state was continued, and not rebuilt. */
 void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept);
 
-/* A state starts from this snapshot of its own: warns if that was taken over from another kind than the one that is named now. */
-void es_fold_check_takeover(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s);
+/* A state starts from a snapshot of its own: warns if the fold has taken over another kind than the one that is named now. */
+int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
+                           struct esdb_error *err);
 
 /* A state starts from this snapshot: warns if the snapshot does not say how it was computed. removed_before: the first version that
  * the stream still has, or 0 if no former kind of snapshot is to be offered. */
@@ -287,7 +288,8 @@ int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* After a projection has continued from the position `passed`: warns if events were truncated before it could fold them, or
- * if a stream that is in its state has been deleted since. */
+ * if a stream that is in its state has been deleted since. A cursor that resumes reports what retention has removed, but one that
+ * reads archives does not, so this then warns of events that no archive has. */
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
                             struct esdb_error *err);
 

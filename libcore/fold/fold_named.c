@@ -371,7 +371,7 @@ static int fold_events(struct named *n, struct esdb_error *err) {
     struct esdb_error why = {0};
     esdb_fold *f = n->fold;
     rest.from_position = n->made.position;
-    f->resumes = n->is_kept && !f->archive.source; /* archives report what they lack */
+    f->resumes = n->is_kept && !f->archive.source; /* see es_fold_check_continued() */
     int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
     if (rc < 0)
         return rc;

@@ -78,19 +78,12 @@ static int begin_schemas(struct es_fold_state *s, struct esdb_text recorded) {
     return s->schemas ? es_buffer_add_text(s->schemas, recorded) : -ENOMEM;
 }
 
-/* Notes today's schemas for the types that a snapshot lists. One that was made without upcasting may contain any type. */
 static int renew_schemas(const esdb_fold *f, struct es_fold_state *s, struct esdb_text recorded) {
-    struct esdb_text key, value;
-    struct fmt_json_walk w;
-    if (!fmt_text_begins(recorded, "{"))
-        return es_fold_note_type(f, s, FMT_TEXT(ES_SNAPSHOT_ALL_TYPES));
-    int rc = begin_schemas(s, FMT_TEXT("{}"));
-    for (fmt_json_walk_init(&w, recorded); rc == 0 && fmt_json_next_member(&w, &key, &value);) {
-        char name[FMT_EVENT_TYPE_MAX];
-        const struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
-        rc = es_fold_note_type(f, s, type.len > sizeof name ? FMT_TEXT(ES_SNAPSHOT_ALL_TYPES) : type);
-    }
-    return rc;
+    if (begin_schemas(s, FMT_TEXT("")) < 0)
+        return -ENOMEM;
+    es_buffer_clear(s->schemas);
+    es_snapshot_schemas_renew(f->schemas, recorded, s->schemas);
+    return es_buffer_check(s->schemas);
 }
 
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata) {

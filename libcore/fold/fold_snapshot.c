@@ -166,7 +166,7 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
         rc = rc == ESDB_ENOTFOUND ? 0 : rc;
     }
     if (rc == 0 && s.memory && !is_former)
-        es_fold_check_takeover(f, stream, &s);
+        rc = es_fold_check_takeover(f, db, stream, q, err);
     if (rc == 0 && s.memory)
         rc = begin_with(&search, &s, is_former, err);
     if (rc == 0 && s.memory)

@@ -20,6 +20,7 @@
 #include "libcore/link/recreated.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
+#include "libcore/snapshot/snapshot.h"
 #include "libcore/store/range_check.h"
 
 #define IF_INTENDED "if that is intended, add --no-snapshot"
@@ -102,23 +103,42 @@ int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const 
     return warn_of_beginning(f, db, q, removed_before, ES_WARN_SAVED_STATE, &what, advice, err);
 }
 
-void es_fold_check_takeover(esdb_fold *f, struct esdb_text stream, const struct esdb_snapshot *s) {
-    const struct esdb_text replaced = fmt_json_get(s->metadata, "replaces");
-    const struct esdb_text own = fmt_json_get(s->metadata, "fold");
+static bool is_own_takeover(void *fold, struct esdb_text metadata) {
+    return fmt_json_get(metadata, "replaces").at && es_fold_is_own(fold, metadata);
+}
+
+static void warn_of_takeover(esdb_fold *f, struct esdb_text stream, struct esdb_text metadata) {
+    const struct esdb_text own = fmt_json_body(fmt_json_get(metadata, "fold"));
+    const struct esdb_text replaced = fmt_json_get(metadata, "replaces");
     struct esdb_error what = {0};
     char pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[ADVICE_ROOM];
-    if (!f->former_kind.at || !own.at || !replaced.at || fmt_json_string_equal(replaced, f->former_kind))
+    if (fmt_json_string_equal(replaced, f->former_kind))
         return;
-    es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
-                   "the fold goes on from its own snapshot of version %" PRIu64
-                   ", which has the state of the kind %.*s",
-                   s->version, (int)replaced.len, replaced.at);
-    snprintf(pair, sizeof pair, "fold=%.*s", (int)fmt_json_body(own).len, fmt_json_body(own).at);
-    snprintf(advice, sizeof advice,
-             "if that was the wrong kind, save the right state over it: print that with the former fold, and give it "
-             "to esdb-snapshot save, with the same version and -m %.80s",
-             ES_SHELL_WORD(pair));
+    es_fail_stream(
+        &what, ESDB_EINCOMPLETE, stream,
+        "the fold goes on from its own snapshot, because it has already taken over the state of the kind %.*s",
+        (int)replaced.len, replaced.at);
+    snprintf(pair, sizeof pair, "fold=%.*s", (int)own.len, own.at);
+    snprintf(
+        advice, sizeof advice,
+        "if that was the wrong kind, let its fold save again; then run the right former fold with --per-stream, and "
+        "give that state and version to esdb-snapshot save -m %.80s",
+        ES_SHELL_WORD(pair));
     warn(f, ES_WARN_SAVED_STATE, &what, advice);
+}
+
+int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
+                           struct esdb_error *err) {
+    const struct esdb_snapshot_query wanted = {.max_version = q->to_version, .as_of = q->as_of, .no_state = true};
+    struct esdb_snapshot s;
+    if (!f->former_kind.at)
+        return 0;
+    const int rc = es_snapshot_find(db, stream, &wanted, is_own_takeover, f, &s, err);
+    if (rc < 0)
+        return rc == ESDB_ENOTFOUND ? 0 : rc;
+    warn_of_takeover(f, stream, s.metadata);
+    esdb_snapshot_release(&s);
+    return 0;
 }
 
 void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
@@ -280,7 +300,8 @@ static int warn_of_deletions(esdb_fold *f, esdb *db, const struct esdb_query *ra
 
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
                             struct esdb_error *err) {
-    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_truncations = true};
+    const struct es_range_check check = {
+        .reason = ESDB_LACK_REMOVED, .reads_archives = !f->resumes, .only_truncations = f->resumes};
     struct esdb_query range = *q;
     range.from_position = passed;
     range.as_of = f->end - 1;

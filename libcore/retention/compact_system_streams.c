@@ -243,9 +243,11 @@ static void warn_of_other_states(const struct es_superseded *s, struct esdb_text
         if (is_unchanged && kept.end > 0 && kept.record < s->emptied_before && is_spared(s, kept.record))
             es_warn_once(ES_WARN_REMAINING_COPIES,
                          "%.*s: a state was corrected, but the policy spares the snapshot of version %" PRIu64
-                         ", which %s needs. If that has data that must go, correct it too, or delete it with "
-                         "esdb-snapshot delete --at",
-                         (int)stream.len, stream.at, kept.end - 1, es_name_saver(other->fold, saver));
+                         ", which %s needs. If that has data that must go, correct it too%s",
+                         (int)stream.len, stream.at, kept.end - 1, es_name_saver(other->fold, saver),
+                         kept.end == corrected->latest.end
+                             ? "; deleting that version would also delete the corrected state"
+                             : ", or delete it with esdb-snapshot delete --at");
     }
 }
 

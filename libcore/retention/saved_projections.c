@@ -29,7 +29,8 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
     uint64_t created_us;
     if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
         p->must_rebuild = true;
-        return sub->record.owner == ES_SUB_OWNER_PROJECTION && sub->state.position > sub->record.start ? 0 : ESDB_END;
+        p->has_had_state |= sub->state.position > sub->record.start;
+        return sub->record.owner == ES_SUB_OWNER_PROJECTION && p->has_had_state ? 0 : ESDB_END;
     }
     if (!fmt_text_is(fmt_json_get(data, "selector"), sub->record.selector) ||
         !es_json_number(data, "position", &p->made.position))
@@ -62,14 +63,15 @@ static int read_state(const esdb_subscription *sub, struct es_saved_projection *
 }
 
 /* ESDB_END: no projection of this name has had a state. */
-static int load(esdb *db, struct esdb_text name, struct es_saved_projection *p, struct esdb_error *err) {
+static int load(esdb *db, struct esdb_text name, bool has_had_state, struct es_saved_projection *p,
+                struct esdb_error *err) {
     struct esdb_subscription_info info;
     struct esdb_error why = {0};
     esdb_subscription *sub;
     int rc = esdb_subscription_open(db, name, 0, &sub, &why);
     if (rc != 0)
         return rc == ESDB_ENOTFOUND ? ESDB_END : es_pass_on(err, rc, &why);
-    *p = (struct es_saved_projection){0};
+    *p = (struct es_saved_projection){.has_had_state = has_had_state};
     snprintf(p->name, sizeof p->name, "%s", sub->name);
     rc = esdb_subscription_info(sub, &info, err);
     if (rc == 0)
@@ -97,7 +99,7 @@ int es_saved_projections_load(esdb *db, struct es_buffer *out, struct esdb_error
         return rc;
     for (size_t i = 0; rc >= 0 && i < count; i++) {
         struct es_saved_projection p;
-        rc = load(db, fmt_name_after(streams[i], FMT_FOLD_PREFIX), &p, err);
+        rc = load(db, fmt_name_after(streams[i], FMT_FOLD_PREFIX), false, &p, err);
         if (rc == 0 && es_buffer_add(out, &p, sizeof p) < 0) {
             release(&p);
             rc = es_fail(err, -ENOMEM, "projections");
@@ -137,7 +139,7 @@ static int check_unread(esdb *db, struct es_saved_projection *p, struct esdb_err
 
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err) {
     struct es_saved_projection p;
-    int rc = load(db, name, &p, err);
+    int rc = load(db, name, true, &p, err);
     *out = false;
     if (rc != 0)
         return rc < 0 ? rc : 0;

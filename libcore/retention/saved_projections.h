@@ -14,6 +14,7 @@ struct es_saved_projection {
     struct es_projection made; /* position 0: its state is gone */
     uint64_t made_since;       /* as in struct es_sub_record */
     bool must_rebuild;
+    bool has_had_state;            /* known although the state is gone */
     bool is_checked, lacks_events; /* see es_saved_projection_check() */
 };
 
@@ -24,7 +25,8 @@ void es_saved_projections_release(struct es_buffer *all);
 /* Sets p->lacks_events if the log no longer has all the events that its state was made from. */
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err);
 
-/* Sets *out if the subscription is a projection that lacks events, either to go on or to be rebuilt. */
+/* Sets *out if the subscription is a projection that lacks events, either to go on or to be rebuilt. The caller knows
+ * that it has had a state, of which a restore can leave no sign. */
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err);
 
 #endif

@@ -190,8 +190,9 @@ void es_warn_of_stranded_by_restore(esdb *from, esdb *to, uint64_t end) {
         char streams[ES_WARNING_ROOM], saver[ES_SAVER_ROOM];
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
                 "%s: %s cannot go on in the restored store, which has neither a snapshot for it nor the older events; "
-                "if they are archived, let it save a new one from the archives, or else restore to a later point",
-                es_few_streams_print(&state->streams, streams), es_name_saver(state->kind.fold, saver));
+                "if they are archived, let it save a new one from the archives, or else restore to a later point%s",
+                es_few_streams_print(&state->streams, streams), es_name_saver(state->kind.fold, saver),
+                state->kind.fold.len > 0 ? ". If the fold was changed after this point, repeat --keep-state" : "");
     }
     es_pass_on(&s.doubt, warn_of_restored_projections(from, to, &why), &why);
     finish(&s);

@@ -61,6 +61,26 @@ bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_
     return true;
 }
 
+static void put_checksum(const esdb_schemas *schemas, struct esdb_text type, struct es_buffer *out) {
+    char room[ES_SCHEMA_CHECKSUM_ROOM];
+    es_object_add_text(out, type, es_snapshot_schema_checksum(schemas, type, room));
+}
+
+void es_snapshot_schemas_renew(const esdb_schemas *schemas, struct esdb_text recorded, struct es_buffer *out) {
+    struct esdb_text key, value;
+    struct fmt_json_walk w;
+    es_buffer_add_string(out, "{}");
+    if (!fmt_text_begins(recorded, "{")) {
+        put_checksum(schemas, FMT_TEXT(ES_SNAPSHOT_ALL_TYPES), out);
+        return;
+    }
+    for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
+        char name[FMT_EVENT_TYPE_MAX];
+        const struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
+        put_checksum(schemas, type.len > sizeof name ? FMT_TEXT(ES_SNAPSHOT_ALL_TYPES) : type, out);
+    }
+}
+
 bool es_snapshot_kind_upcasts(struct esdb_text kind) {
     return kind.at && fmt_text_find(kind, FMT_TEXT(" upcast"));
 }
@@ -70,29 +90,26 @@ static bool has_schemas_of_kind(void *kind, struct esdb_text metadata) {
     return fold.at && fmt_text_equal(fold, *(const struct esdb_text *)kind) && fmt_json_get(metadata, "schemas").at;
 }
 
-static int put_present_schemas(esdb *db, struct es_buffer *out, struct esdb_error *err) {
-    const struct esdb_text all = FMT_TEXT(ES_SNAPSHOT_ALL_TYPES);
-    char room[ES_SCHEMA_CHECKSUM_ROOM];
+/* Lists the types of `recorded` again, with the present schemas. */
+static int renew(esdb *db, struct esdb_text recorded, struct es_buffer *out, struct esdb_error *err) {
     esdb_schemas *schemas;
     const int rc = esdb_schemas_open(db, UINT64_MAX, &schemas, err);
     if (rc < 0)
         return rc;
-    es_object_add_text(out, all, es_snapshot_schema_checksum(schemas, all, room));
+    es_snapshot_schemas_renew(schemas, recorded, out);
     esdb_schemas_close(schemas);
     return 0;
 }
 
 static int put_schemas(esdb *db, struct esdb_text stream, uint64_t version, struct esdb_text kind,
                        struct es_buffer *out, struct esdb_error *err) {
-    const struct esdb_snapshot_query q = {
-        .min_version = version, .max_version = version, .as_of = UINT64_MAX, .no_state = true};
-    struct esdb_snapshot replaced;
-    const int rc = es_snapshot_find(db, stream, &q, has_schemas_of_kind, &kind, &replaced, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? put_present_schemas(db, out, err) : rc;
-    es_buffer_add_text(out, fmt_json_get(replaced.metadata, "schemas"));
-    esdb_snapshot_release(&replaced);
-    return 0;
+    const struct esdb_snapshot_query q = {.max_version = version, .as_of = UINT64_MAX, .no_state = true};
+    struct esdb_snapshot former = {0};
+    int rc = es_snapshot_find(db, stream, &q, has_schemas_of_kind, &kind, &former, err);
+    if (rc == 0 || rc == ESDB_ENOTFOUND)
+        rc = renew(db, fmt_json_get(former.metadata, "schemas"), out, err);
+    esdb_snapshot_release(&former);
+    return rc;
 }
 
 int es_snapshot_add_schemas(esdb *db, struct esdb_text stream, struct esdb_new_snapshot *s, struct es_buffer *room,

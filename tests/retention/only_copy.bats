@@ -154,6 +154,15 @@ purge() {
     warns 'a: the fold "tagged upcast" cannot go on' esdb-schema register T --version 2 --step-jq 1=.
 }
 
+@test "a corrected state of a later version outlasts a schema for another type" {
+    put a 1 3
+    upcasting --save-snapshot a
+    put a 4 5
+    echo '{"n":50}' | esdb-snapshot save -q --version 4 -m 'fold=tagged upcast' a
+    esdb-schema register Other --version 2 --step-jq 1=.
+    assert_equal "$(upcasting --strict a)" '{"n":50}'
+}
+
 @test "a fold that upcasts has lost its snapshot to a correction, and goes on by the advice" {
     local fold=(--upcast)
     purge
@@ -196,6 +205,18 @@ purge() {
         seal
         assert_silent esdb-scavenge -q
     done
+}
+
+@test "the policy does not advise deleting the version that also has the corrected state" {
+    put a 1 10
+    seeded --save-snapshot a
+    plain --save-snapshot a
+    esdb-scavenge -q --keep 2 a
+    echo '{}' | esdb-snapshot save -q --version 9 -m fold=tagged a
+    esdb-stream set --max-count 1 '$snapshot:a'
+    seal
+    run -0 esdb-scavenge -q
+    assert_output --partial 'correct it too; deleting that version would also delete the corrected state'
 }
 
 @test "deleting a snapshot names the fold that it strands, and how to print its state" {
@@ -304,6 +325,24 @@ purge() {
     run_split esdb-backup restore -q --to "pos:$position" backup restored
     assert_regex "$stderr" 'warning: the restored store: projection total cannot go on'
     run -9 esdb-fold -S restored --name total
+}
+
+@test "a restore to an earlier point names a projection whose state of that time was compacted away" {
+    local position
+    put a 1 3
+    esdb-fold --name total 'a*'
+    seal
+    esdb-scavenge -q --no-require-snapshot --keep 1 a
+    put a 4 4
+    esdb-fold --name total
+    position=$(esdb-read --all --system -r -n 1 | jq .position)
+    put a 5 5
+    esdb-fold --name total
+    seal
+    esdb-scavenge -q
+    esdb-backup -q backup
+    run_split esdb-backup restore -q --to "pos:$position" backup restored
+    assert_regex "$stderr" 'warning: the restored store: projection total cannot go on'
 }
 
 @test "a person is told when a policy takes a quiet stream for a log" {

@@ -385,14 +385,23 @@ projection_outlives_events() {
     gives '{"n":1}' esdb-fold --name p
 }
 
-@test "naming another kind than the one that was taken over gets a warning" {
-    outlive_events a
-    new a --keep-state="$kind" --save-snapshot
-    run -9 new a --keep-state=tagged --strict
-    assert_output --partial "which has the state of the kind \"$kind\""
-    assert_output --partial "with the same version and -m 'fold=$(newest a .fold)')"
-    program_saves a 1 7 -m "fold=$(newest a .fold)"
-    gives 7 new a --keep-state=tagged --strict
+@test "naming another kind than the one that was taken over gets a warning, whose advice mends the state" {
+    put a 1 2
+    esdb-fold a --save-snapshot --reduce '. + 1'
+    wrong=$(newest a .fold)
+    old a --save-snapshot
+    kind=$(newest a .fold)
+    cut_before 2 a
+    new a --keep-state="$wrong" --save-snapshot
+    put a 0
+    gives 2 new a --keep-state="$wrong" --save-snapshot --strict
+    put a 0
+    run -0 new a --keep-state="$kind" --save-snapshot
+    assert_output --partial "has already taken over the state of the kind \"$wrong\""
+    assert_output --partial "give that state and version to esdb-snapshot save -m 'fold=$(newest a .fold)')"
+    old a --per-stream >right
+    program_saves a "$(jq .version right)" "$(jq .state right)" -m "fold=$(newest a .fold)"
+    gives 3 new a --strict
 }
 
 @test "a fold that was told to save is not advised an option that would be refused too" {
@@ -410,4 +419,17 @@ projection_outlives_events() {
     new --per-stream 's-*' --keep-state="$kind" --save-snapshot=100
     cut_before 2 s-whole
     gives 30 new s-whole --strict
+}
+
+@test "a projection that reads archives says so if its next events were removed without one" {
+    put a 1 2
+    old a --name p
+    put a 3 4 5
+    cut_before 4 a --ignore-subscriptions
+    run -9 old --name p --with-archive --strict
+    assert_output --regexp 'warning: a: retention has removed events .*\[removed-events\]'
+    gives 8 old --name p --with-archive --no-snapshot
+    put a 6 7
+    cut_before 6 a --ignore-subscriptions --archive
+    gives 21 old --name p --with-archive --strict
 }
