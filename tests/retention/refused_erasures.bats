@@ -106,3 +106,28 @@ hang_follower() {
     assert_equal "$status" 9 # it was not given the directory of archives
     run -1 grep 'no such event' said
 }
+
+@test "a slow erasure does not deny the event if the first archive is written meanwhile" {
+    local copy reads step
+    for copy in trial slow; do
+        cp -a store "$copy"
+        esdb-append -q -S "$copy" -t A --no-data b
+    done
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -qq -o trial.calls -e 'trace=pread64,fcntl,/^openat' \
+        -P "$(realpath trial)" -P "$(realpath trial/lock)" -P "$(realpath trial/log/*.log)" esdb-scavenge -q -S trial --erase e2
+    # It is held twice: at the read before its last look for archives, and after its first append, which puts it on record.
+    read -r reads step < <(awk '/^pread64/ { n++ } /"archive"/ { reads = n } /^fcntl/ { step++ }
+        /SETLK.*F_UNLCK.*l_start=0,/ { print reads, step; exit }' trial.calls)
+    pause_after pread64 "$reads" -e trace=pread64,fcntl -e "inject=fcntl:signal=STOP:when=$step" \
+        -P "$(realpath slow)" -P "$(realpath slow/lock)" -P "$(realpath slow/log/*.log)" esdb-scavenge -q -S slow --erase e2 2>said
+    esdb-scavenge -q -S slow --keep 2 --no-require-snapshot --archive a
+    kill -CONT "$paused"
+    is_held_again() { [ "$(grep -c 'stopped by' paused.calls)" -eq 2 ]; }
+    wait_for 60 is_held_again
+    assert_equal "$(esdb-read -S slow --consistent --id e2 --count)" 1
+    esdb-scavenge -q -S slow
+    assert_equal "$(esdb-read -S slow --id e2 --count)" 0
+    status=0
+    finish_paused || status=$?
+    assert_equal "$status: $(<said)" '0: '
+}
