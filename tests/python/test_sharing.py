@@ -1,11 +1,11 @@
 """One Store in several threads and processes."""
 
 import contextlib
+import itertools
 import multiprocessing
 import os
 import signal
 import subprocess
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -114,10 +114,10 @@ def test_a_child_does_not_keep_the_requests_of_contending_writers(esdb_store):
         assert requests not in Path('/proc/self/maps').read_text()
         assert not any(os.path.realpath(fd).startswith(requests) for fd in Path('/proc/self/fd').iterdir())
 
-    deadline = time.monotonic() + 600
+    rounds = itertools.count()
     with ThreadPoolExecutor(8) as threads:
         while requests not in Path('/proc/self/maps').read_text():
-            assert time.monotonic() < deadline, 'writers that contend do not combine their requests'
+            assert next(rounds) < 10000, 'writers that contend do not combine their requests'
             list(threads.map(lambda _: esdb_store.append('s', NewEvent('T', b'x' * 2000)), range(100)))
     assert succeeds(fork(child))
 

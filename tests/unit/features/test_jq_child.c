@@ -279,7 +279,7 @@ static uint64_t helper_ms(void) {
     return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
 }
 
-/* The time limit applies to each input separately. One takes about a hundredth of it, and all together twice as much. */
+/* The time limit does not add up over batches. One input takes about a hundredth of it, and all together twice as much. */
 static void many_batches_may_take_longer_than_one(void **state) {
     skip_if_quick();
     (void)state;
