@@ -22,6 +22,8 @@ HANGS_S = 120
 STREAMS = ['order-a', 'order-b', 'order-c']
 ACCEPTS, REJECTS, FAILS = True, False, None
 WIDEST = ('order-*',)
+# With ES_TINY_IN_FLIGHT of tiny_sizes.h, a consumer stops reading once two events wait behind a slow one.
+READS_PAST_SLOW_EVENTS = not int(os.environ.get('TINY_SIZES') or '0', 0) >> 22 & 1
 Attempts = list[tuple[int, bool]]  # positions, each with whether the handler has succeeded
 
 # The options of each selector, and what it says about an event with this stream and this value in .data.n.
@@ -175,6 +177,10 @@ class Run:
             is_free[record['stream_id']] = p in retried | released
         return released
 
+    def maybe_retried(self) -> set[int]:
+        """Returns the events that may come as a retry instead of a replay, so that the checkpoint need not wait for them."""
+        return self.world.maybe_settled & self.asked_for
+
     def check_losses(self) -> None:
         parked = set(self.after.parked)
         forbid(self.passed - self.handled - parked, 'passed, but neither handled nor parked')
@@ -187,7 +193,7 @@ class Run:
         forbid({p for k, (p, _) in enumerate(self.attempts) if (p, True) in self.attempts[:k]}, 'delivered again after a success')
         require(self.after.checkpoint >= self.before.checkpoint, 'the checkpoint has moved back')
         forbid(self.after.marked() - self.asked_for, 'marked for a retry that nobody asked for')
-        saved = (self.handled & self.passed if self.was_killed else self.handled) - self.doubtful
+        saved = (self.handled & (self.passed - self.maybe_retried()) if self.was_killed else self.handled) - self.doubtful
         forbid(saved & set(self.after.parked), 'handled, but still parked')
         if self.is_serial:
             forbid(saved & self.waiting - self.passed, 'handled, but still waiting')
@@ -196,13 +202,12 @@ class Run:
         """A retry may come at any time with --park event. Otherwise it keeps its place in its stream, or among all streams."""
         world = self.world
         arrivals = [p for p, _ in self.attempts]
-        in_doubt = world.maybe_settled & self.asked_for  # they may be retried or replayed
         sequences = {stream: [p for p in arrivals if world.stream(p) == stream] for stream in STREAMS}
         for name, sequence in (sequences | {'the log': arrivals} if self.keeps_log_order else sequences).items():
             if world.park == 'stream' and name in STREAMS or world.park == 'stop':
                 order = sequence
             else:
-                order = [p for p in sequence if p in self.waiting - in_doubt]
+                order = [p for p in sequence if p in self.waiting - self.maybe_retried()]
             require(order == sorted(order), f'{name} is out of order: {order}')
 
     def check_parking(self) -> None:
@@ -515,7 +520,9 @@ class World:
         known = set(self.events)
         self.append(least=5)
         slow = min(self.judged(ACCEPTS) - known, default=None)
-        return (None, set()) if slow is None or self.group else (slow, {p for p in self.events if p > slow})
+        if slow is None or self.group or not READS_PAST_SLOW_EVENTS:
+            return None, set()
+        return slow, {p for p in self.events if p > slow}
 
     def stop_with_parked_ahead(self) -> None:
         """Stops a consumer that has parked events after a slow one. Single events are retried or dropped before each of two restarts."""
