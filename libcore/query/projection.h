@@ -57,6 +57,9 @@ int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *
 /* Sets *out if the data of a state that was saved at that time gives ES_STALE_BY_ERASURE. */
 int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, bool *out, struct esdb_error *err);
 
+/* Sets *out if retention has removed events that the projection has yet to fold. */
+int es_projection_is_overtaken(esdb *db, const struct es_projection *p, bool *out, struct esdb_error *err);
+
 /* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and are hidden
  * in archives too. */
 int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,

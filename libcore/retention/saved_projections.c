@@ -127,23 +127,14 @@ int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct es
     return 0;
 }
 
-/* Sets p->lacks_events if retention has removed events that the projection has yet to fold. */
-static int check_unread(esdb *db, struct es_saved_projection *p, struct esdb_error *err) {
-    struct esdb_query unread = *p->made.query;
-    struct esdb_error why = {0};
-    unread.from_position = p->made.passed;
-    const int rc = esdb_overtaken(db, &unread, &why);
-    p->lacks_events = rc == 1;
-    return rc < 0 ? es_pass_on(err, rc, &why) : 0;
-}
-
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err) {
     struct es_saved_projection p;
     int rc = load(db, name, true, &p, err);
     *out = false;
     if (rc != 0)
         return rc < 0 ? rc : 0;
-    rc = p.must_rebuild ? es_saved_projection_check(db, &p, err) : check_unread(db, &p, err);
+    rc = p.must_rebuild ? es_saved_projection_check(db, &p, err)
+                        : es_projection_is_overtaken(db, &p.made, &p.lacks_events, err);
     *out = p.lacks_events;
     release(&p);
     return rc;
