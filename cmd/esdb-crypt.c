@@ -14,10 +14,8 @@ static const struct es_option options[] = {
     {0, "field", "PATH", "encrypt this value; repeatable", .actions = "encrypt"},
     {0, "optional", "PATH", "the same for a value that may be absent", .actions = "encrypt"},
     {0, "force", NULL, "with destroy: even if the subject has no key here", .actions = "destroy"},
-    {0, "reason", "TEXT", "with destroy: print receipts that give this reason", .flags = ES_SINCE_0_4,
-     .actions = "destroy"},
-    {0, "dry-run", NULL, "with destroy: only show what would be destroyed", .flags = ES_SINCE_0_4,
-     .actions = "destroy"},
+    {0, "reason", "TEXT", "with destroy: print receipts that give this reason", .actions = "destroy"},
+    {0, "dry-run", NULL, "with destroy: only show what would be destroyed", .actions = "destroy"},
     {0, "json", NULL, "print JSON objects, even on a terminal", .actions = "list, destroy and rotate"},
     {0},
 };

@@ -7,7 +7,7 @@
 #include "libcore/backup/continuous/continuous_backup.h"
 
 static const struct es_option options[] = {
-    {0, "to", "WHEN", "compare up to a TIME, or up to the event at pos:N; default: everything", .flags = ES_NEWER},
+    {0, "to", "WHEN", .help = "compare up to a TIME, or up to the event at pos:N; default: everything"},
     {'q', "quiet", NULL, .help = "print nothing, only set the exit status", .other_names = "--brief --silent -s"},
     {0, "json", NULL, .help = "print a JSON object"},
     {0},

@@ -51,7 +51,6 @@ static const struct cmd_tool tool = {
         "the\n"
         "fold lists the kinds of snapshot from which --keep-state can continue.",
     .groups = es_fold_groups,
-    .newer_groups = 1 << 8, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
 };
 

@@ -36,8 +36,7 @@ static const struct es_option access_options[] = {
     {0},
 };
 static const struct es_option audit_options[] = {
-    {0, "access-log", "FILE", .help = "append a JSON line for each request to FILE; - is standard output",
-     .flags = ES_NEWER},
+    {0, "access-log", "FILE", .help = "append a JSON line for each request to FILE; - is standard output"},
     {0, "stamp", NULL, .help = "set metadata.authid of appended events to the client's public key"},
     {0},
 };

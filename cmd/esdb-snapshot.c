@@ -44,7 +44,6 @@ static const struct cmd_tool tool = {
         "Snapshots and their deletions are events in $snapshot:STREAM, so deleted snapshots can still be read as\n"
         "of an earlier position. Deleting a stream also deletes its snapshots.",
     .groups = es_snapshot_groups,
-    .newer_groups = 1 << 3, /* replicated stores */
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 

@@ -48,7 +48,6 @@ static const struct cmd_tool tool = {
              "subscription, seek and remove fail with status 6, unless --force is given.\n"
              "After parked retry, the current or next holder delivers the event again.",
     .groups = es_sub_groups,
-    .newer_groups = 0x3f | 1 << 11, /* the first six, and replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10),
 };
 

@@ -55,7 +55,6 @@ static const struct cmd_tool tool = {
              "STORE may be the address of esdb-httpd, or several: https://a/shop,https://b/shop\n"
              "They are tried in this order; prefix the list with random: to balance the load.",
     .groups = es_tail_groups,
-    .newer_groups = 1 << 9, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(3) | CMD_STATUS(9) | CMD_STATUS(10) | CMD_STATUS_DELIVERY,
 };
 

@@ -50,7 +50,6 @@ static const struct cmd_tool tool = {
         "Causes that are not in the store are reported on stderr. In that case, or if a cycle prevents a chain or an\n"
         "order, the exit status is 9. It is 4 if there is no such event, or no path from A to B.",
     .groups = es_trace_groups,
-    .newer_groups = 1 << 3, /* replicated stores */
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9),
 };
 

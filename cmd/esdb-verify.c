@@ -13,8 +13,7 @@
 static const struct es_option options[] = {
     {0, "repair", NULL, .help = "allow appends again after an I/O error; restore damaged segment headers",
      .other_names = "--fix"},
-    {0, "from-backup", "WHERE", "with --repair: take what is damaged or missing from this backup",
-     .flags = ES_SINCE_0_4},
+    {0, "from-backup", "WHERE", .help = "with --repair: take what is damaged or missing from this backup"},
     {0, "rebuild", NULL, .help = "rebuild the file 'head', indexes and tables from the log",
      .other_names = "--reindex"},
     {0, "restore-quarantined", NULL, .help = "append complete events from quarantine/ again"},

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "cmd/options/abbreviations.h"
 #include "cmd/options/long_running.h"
 #include "cmd/options/program_arguments.h"
 #include "cmd/output/pager.h"
@@ -51,7 +50,7 @@ static void take_shared(const struct cmd_tool *tool, struct cmd_given *g) {
 }
 
 void cmd_parse(const struct cmd_tool *tool, struct cmd_args *args, int argc, char **argv) {
-    cmd_parser_begin(tool->groups, tool->newer_groups, tool->time_action, args, argc, argv);
+    cmd_parser_begin(tool->groups, tool->time_action, args, argc, argv);
     for (struct cmd_given *g; (g = cmd_parse_option(args)) != NULL;) {
         take_warning_option(g);
         if (!es_option_takes_program(g->row))
@@ -70,8 +69,6 @@ void cmd_begin(const struct cmd_tool *tool, struct cmd_args *args, int argc, cha
     cmd_consistency_options();
     for (const struct cmd_given *g = cmd_command_line()->given; g && !cmd_is_served(); g = g->next)
         es_warn_of_unclear_time(g->row->name, g->value);
-    if (cmd_has_namesake() && cmd_store_is_remote())
-        (void)cmd_check_abbreviations(NULL); /* a server refuses a mistake, unless it is an older one */
     if (args->count > 0 && es_has_word(tool->lists, args->operands[0]) && !cmd_was_given("json") && !cmd_output_given())
         cmd_page_if_long();
 }
@@ -83,8 +80,6 @@ int cmd_open_store(unsigned flags, esdb **out) {
     int status = cmd_open_directory(flags, out);
 
     if (status == 0 && (status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0)
-        cmd_leave_store(*out);
-    if (status == 0 && (status = cmd_check_abbreviations(*out)) != 0)
         cmd_leave_store(*out);
     if (status == 0) {
         cmd_warn_of_joined_types(*out);

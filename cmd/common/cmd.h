@@ -52,8 +52,7 @@ struct cmd_tool {
     const char *time_action;  /* the action that takes a time like -1h as an operand; NULL: none */
     void (*print_contents)(struct cmd_out *out); /* a section after the examples; NULL: none */
     const struct es_option_group *groups;
-    unsigned statuses;     /* CMD_STATUS bits */
-    unsigned newer_groups; /* bit N: all options of groups[N] count as ES_NEWER */
+    unsigned statuses; /* CMD_STATUS bits */
 };
 
 /* Prepares the process, parses the command line, and adds the configured options. Options and operands may be mixed; "--" ends

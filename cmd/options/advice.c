@@ -187,9 +187,20 @@ static bool add_equivalent(struct es_buffer *b, const struct es_option *const *o
     return r.count > 0 || add_other_way(b, word);
 }
 
-static void add_advice(struct es_buffer *b, const struct es_option *const *options, const char *word) {
-    if (add_equivalent(b, options, word))
-        return;
+/* Names the options that begin with the word, except those that are its equivalents. */
+static bool add_completions(struct es_buffer *b, const struct es_option *const *options, const char *word,
+                            const char *introduction) {
+    size_t count = 0;
+
+    for (; *options; options++)
+        if (rate_beginning(*options, word) && !is_named(*options, word) && !rate_other_names(*options, word))
+            es_buffer_printf(b, "%s--%s", count++ == 0 ? introduction : " or ", (*options)->name);
+    if (count > 0)
+        es_buffer_add_string(b, "?");
+    return count > 0;
+}
+
+static bool add_nearest(struct es_buffer *b, const struct es_option *const *options, const char *word) {
     struct remedies near = find_best(options, word, rate_spelling);
 
     if (near.count == 0)
@@ -197,28 +208,24 @@ static void add_advice(struct es_buffer *b, const struct es_option *const *optio
     add_remedies(b, "; did you mean ", &near);
     if (near.count > 0)
         es_buffer_add_string(b, "?");
-    add_other_tool(b, near.count > 0 ? " Otherwise, " : "; ", word);
+    return near.count > 0;
 }
 
-static void add_completions(struct es_buffer *b, const struct es_option *const *options, const char *word) {
-    const char *separator = "; use one of ";
+static void add_advice(struct es_buffer *b, const struct es_option *const *options, const char *word) {
+    if (add_equivalent(b, options, word)) {
+        add_completions(b, options, word, ". Or did you mean ");
+        return;
+    }
+    const bool has_guess = add_completions(b, options, word, "; did you mean ") || add_nearest(b, options, word);
 
-    for (; *options; options++)
-        if (rate_beginning(*options, word)) {
-            es_buffer_printf(b, "%s--%s", separator, (*options)->name);
-            separator = ", ";
-        }
+    add_other_tool(b, has_guess ? " Otherwise, " : "; ", word);
 }
 
 void cmd_refuse_option(const struct es_option *const *options, const char *word) {
-    const bool is_ambiguous = find_best(options, word, rate_beginning).count > 1;
     struct es_buffer b = {0};
 
-    es_buffer_printf(&b, "%s option %s", is_ambiguous ? "ambiguous" : "unknown", word);
-    if (!is_ambiguous)
-        add_advice(&b, options, word);
-    else if (!add_equivalent(&b, options, word))
-        add_completions(&b, options, word);
+    es_buffer_printf(&b, "unknown option %s", word);
+    add_advice(&b, options, word);
     cmd_usage_error("%.*s", (int)b.len, cmd_buffer_text(&b).at);
 }
 
@@ -228,14 +235,4 @@ void cmd_refuse_version_number(const struct es_option *const *options) {
     es_buffer_add_string(&b, "--version prints the version of esdb, and takes no number");
     add_advice(&b, options, "--version");
     cmd_usage_error("%.*s", (int)b.len, cmd_buffer_text(&b).at);
-}
-
-void cmd_note_abbreviation(const struct es_option *const *options, const char *word, const char *name) {
-    const struct remedies meant = find_best(options, word, rate_other_names);
-    struct es_buffer b = {0};
-
-    es_buffer_printf(&b, "%s was read as --%s", word, name);
-    add_remedies(&b, ", but you may mean ", &meant);
-    cmd_add_usage_note(cmd_buffer_text(&b));
-    es_buffer_release(&b);
 }

@@ -1,7 +1,7 @@
 /* aliases.h: the other names that the tools accept for an option, a value or an action.
  *
- * The parser replaces an alias with the usual name if it is a whole word, so that nothing else ever sees it: it takes no part in
- * abbreviations, and is not sent to a server. Every alias must be kept for good. Names that only get advice are in advice.h. */
+ * The parser replaces an alias with the usual name if it is a whole word, so that nothing else ever sees it, not even a server.
+ * Names that only get advice are in advice.h. */
 #ifndef CMD_OPTIONS_ALIASES_H
 #define CMD_OPTIONS_ALIASES_H
 

@@ -24,8 +24,7 @@ const struct es_option cmd_help_options[] = {
 /* The groups of the tool in one list, and the tables that getopt_long needs. */
 static struct {
     const struct es_option *option[OPTIONS_MAX + 1];
-    char initials[OPTIONS_MAX + 1];        /* of their names, because a tool looks up most of them when it starts */
-    unsigned char generation[OPTIONS_MAX]; /* see generation_of() */
+    char initials[OPTIONS_MAX + 1]; /* of their names, because a tool looks up most of them when it starts */
     int count;
     int operands; /* found so far: moved to the beginning of argv, in order */
     const char *time_action;
@@ -42,29 +41,19 @@ const struct es_option *const *cmd_all_options(void) {
 }
 
 const struct es_option *cmd_find_option(const char *name) {
+    if (name[0] == '\0' || name[0] == '-')
+        return NULL;
     for (const char *at = table.initials; (at = strchr(at, name[0])) != NULL; at++)
         if (strcmp(table.option[at - table.initials]->name, name) == 0)
             return table.option[at - table.initials];
     return NULL;
 }
 
-/* Returns 0 for the oldest options, and a greater number for each later release. An abbreviation means the oldest that matches. */
-static unsigned char generation_of(unsigned flags) {
-    static const unsigned releases[] = {ES_NEWER,     ES_SINCE_0_3, ES_SINCE_0_4, ES_SINCE_0_5, ES_SINCE_1_0,
-                                        ES_SINCE_1_1, ES_SINCE_1_2, ES_SINCE_1_3, ES_SINCE_1_4, ES_SINCE_1_5};
-    unsigned char generation = sizeof releases / sizeof *releases;
-
-    while (generation > 0 && !(flags & releases[generation - 1]))
-        generation--;
-    return generation;
-}
-
-static void add_options(const struct es_option *o, bool is_newer) {
+static void add_options(const struct es_option *o) {
     for (; o->help; o++) {
         if ((o->id == CMD_OPT_VERSION || o->id == ES_OPT_JSON) && cmd_find_option(o->name))
             continue; /* the tool has its own --version N, see asks_for_version(), or a --json that does more */
         assert(table.count < OPTIONS_MAX);
-        table.generation[table.count] = generation_of(o->flags | (is_newer ? ES_NEWER : 0));
         table.initials[table.count] = o->name ? o->name[0] : '-';
         table.option[table.count++] = o;
     }
@@ -94,11 +83,11 @@ static void prepare(void) {
     }
 }
 
-void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, const char *time_action,
-                      struct cmd_args *args, int argc, char **argv) {
+void cmd_parser_begin(const struct es_option_group *groups, const char *time_action, struct cmd_args *args, int argc,
+                      char **argv) {
     for (const struct es_option_group *g = groups; g && g->title; g++)
-        add_options(g->options, newer_groups >> (g - groups) & 1);
-    add_options(cmd_help_options, false);
+        add_options(g->options);
+    add_options(cmd_help_options);
     prepare();
     table.time_action = time_action;
     *args = (struct cmd_args){.argc = argc, .argv = argv};
@@ -139,13 +128,6 @@ static const char *without_value(const char *word, char name[TYPED_ROOM]) {
     return name;
 }
 
-static void note_abbreviation(const char *word, const struct es_option *o) {
-    char typed[TYPED_ROOM];
-
-    if (strcspn(word + 2, "=") < strlen(o->name))
-        cmd_note_abbreviation(table.option, without_value(word, typed), o->name);
-}
-
 /* A number after --version is meant as the version of a stream. Printing the release would look like success. */
 static void check_version(const struct es_option *o, const char *after) {
     if (o->id == CMD_OPT_VERSION && after && isdigit((unsigned char)after[*after == '-']))
@@ -156,8 +138,6 @@ static void refuse(const char *word, int answer) {
     char typed[TYPED_ROOM];
 
     without_value(word, typed);
-    if (optopt == 0)
-        cmd_refuse_option(table.option, typed);
     if (optopt < VAL_BASE) {
         if (answer == ':')
             cmd_usage_error("-%c needs an argument", optopt);
@@ -167,7 +147,6 @@ static void refuse(const char *word, int answer) {
     }
     const struct es_option *o = table.option[optopt - VAL_BASE];
 
-    note_abbreviation(word, o);
     if (answer == ':')
         cmd_usage_error("--%s needs an argument", o->name);
     check_version(o, word + strcspn(word, "=") + 1);
@@ -266,33 +245,13 @@ static void take_relative_time(const struct cmd_args *args) {
     }
 }
 
-/* Expands an abbreviation that matches newer options, too, but only one older one. */
-static void expand(const struct cmd_args *args) {
-    int at = optind > 0 ? optind : 1, matches = 0, oldest = 0, generation = 0;
-    char *word = next_word(args);
-    const char *name = NULL;
-    size_t len = word ? strcspn(word, "=") : 0;
+/* getopt_long would accept any beginning of a name, so that a new option could change the meaning of a command. */
+static void require_whole_name(const struct cmd_args *args) {
+    char typed[TYPED_ROOM];
+    const char *word = next_word(args);
 
-    if (len <= 2 || strncmp(word, "--", 2) != 0)
-        return;
-    for (int i = 0; i < table.count; i++) {
-        const struct es_option *o = table.option[i];
-
-        if (!o->name || strncmp(o->name, word + 2, len - 2) != 0)
-            continue;
-        if (o->name[len - 2] == '\0')
-            return;
-        matches++;
-        if (!name || table.generation[i] < generation) {
-            name = o->name;
-            generation = table.generation[i];
-            oldest = 0;
-        }
-        oldest += table.generation[i] == generation;
-    }
-    if (oldest != 1 || matches == 1)
-        return;
-    args->argv[at] = new_word("--", name, word + len);
+    if (word && fmt_begins(word, "--") && word[2] != '\0' && !cmd_find_option(without_value(word, typed) + 2))
+        cmd_refuse_option(table.option, typed);
 }
 
 /* Without other arguments, this is the --version that every tool has. Otherwise, the number of a tool's own --version N is
@@ -332,7 +291,7 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
         replace_option_alias(args);
         word = next_word(args);
         take_bare_number(args);
-        expand(args);
+        require_whole_name(args);
         answer = getopt_long(args->argc, args->argv, table.shorts, table.longs, NULL);
         if (answer == 1)
             args->argv[++table.operands] = optarg;
@@ -350,7 +309,6 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
     const struct es_option *o = find_option(answer);
 
     if (answer >= VAL_BASE) {
-        note_abbreviation(word, o);
         check_version(o, next_word(args));
         snprintf(name, sizeof name, "--%s", o->name);
     } else {
@@ -367,8 +325,6 @@ struct cmd_given *cmd_parse_option(struct cmd_args *args) {
 
     if (strcmp(o->name, "expect") == 0)
         replace_expected_alias(g);
-    if (answer >= VAL_BASE)
-        g->typed = (struct esdb_text){word + 2, strcspn(word + 2, "=")};
     if (!optarg && optind < args->argc && args->argv[optind][0] != '-')
         g->operand_after = args->argv[optind];
     return g;

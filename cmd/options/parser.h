@@ -18,9 +18,8 @@ struct cmd_args {
 struct cmd_given {
     struct cmd_given *next; /* of any option */
     const struct es_option *row;
-    const char *option;     /* for messages: "-n", "--limit", or the file, line and key of a setting */
-    const char *value;      /* NULL: none */
-    struct esdb_text typed; /* a long option's name as it was typed, perhaps abbreviated; otherwise empty */
+    const char *option; /* for messages: "-n", "--limit", or the file, line and key of a setting */
+    const char *value;  /* NULL: none */
     /* An optional argument must follow '='. After a space it is an operand, which is an easy mistake. */
     const char *operand_after; /* directly after an option without a value; NULL: none */
     bool is_configured;        /* it is not from the command line */
@@ -31,10 +30,10 @@ struct cmd_given {
 enum { CMD_OPT_HELP = 1000, CMD_OPT_VERSION };
 extern const struct es_option cmd_help_options[];
 
-/* Begins with the only command line of the process. `groups`, `args` and `argv` must remain valid. Bit N of `newer_groups`:
- * all options of groups[N] count as ES_NEWER. time_action: as in struct cmd_tool. */
-void cmd_parser_begin(const struct es_option_group *groups, unsigned newer_groups, const char *time_action,
-                      struct cmd_args *args, int argc, char **argv);
+/* Begins with the only command line of the process. `groups`, `args` and `argv` must remain valid.
+ * time_action: as in struct cmd_tool. */
+void cmd_parser_begin(const struct es_option_group *groups, const char *time_action, struct cmd_args *args, int argc,
+                      char **argv);
 
 /* Returns the next option of the command line. NULL: there is no more, and operands and count are set. Exits 2 on an unknown
  * option. */

@@ -1,7 +1,6 @@
 /* command_record.c: see command_record.h. */
 #include "cmd/remote/command_record.h"
 
-#include "cmd/options/abbreviations.h"
 #include "cmd/options/parser.h"
 #include "cmd/options/store.h"
 #include "cmd/select/link_option.h"
@@ -33,7 +32,6 @@ void cmd_record_write(struct es_buffer *request, const char *without) {
         if (!(given->row->flags & ES_ON_CLIENT) && !(without && fmt_text_is(name, without)))
             add_pair(request, RUN_OPTION, name, given->value);
     }
-    cmd_add_variable(request, "MAYBE_TIME", cmd_time_as_stream());
     for (int i = 0; i < line->args->count; i++) {
         const char *operand = line->args->operands[i];
 

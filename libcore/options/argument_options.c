@@ -5,7 +5,7 @@
 #include "libcore/base/error.h"
 
 /* A client sends its programs with the arguments in them, which servers of any version understand. */
-#define FLAGS (ES_ON_CLIENT | ES_REST | ES_REPEATS | ES_SINCE_0_4)
+#define FLAGS (ES_ON_CLIENT | ES_REST | ES_REPEATS)
 
 const struct es_option es_argument_options[] = {
     {0, "arg", "NAME VALUE", "set $NAME to this string, as in --arg who ann; repeatable", ES_OPT_ARG, .flags = FLAGS,

@@ -27,7 +27,7 @@ const struct es_option es_output_options[] = {
     {0, "jq-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_JQ_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
     {'R', "raw-output", NULL, "with --jq or one field: print strings without quotes", ES_OPT_RAW_OUTPUT,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .rest_help = "with jq or one field: strings without their quotes"},
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "with jq or one field: strings without their quotes"},
     {'0', "null", NULL, "end each item with a NUL character instead of a newline", ES_OPT_NULL,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "end each item with NUL instead of a newline",
      .other_names = "-z -Z --print0 --zero-terminated"},
@@ -64,9 +64,8 @@ const struct es_option es_consistency_options[] = {
 
 const struct es_option es_warning_options[] = {
     {0, "no-warn", "NAME", "silence the warning that ends with [NAME]; may be repeated", ES_OPT_NO_WARN,
-     .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_1_0, .rest_help = "silence the warning that ends with this name"},
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "silence the warning that ends with this name"},
     {0, "strict", NULL, "exit with status 9 after a warning that the result may be wrong or incomplete", ES_OPT_STRICT,
-     .flags = ES_REMOTE | ES_SINCE_1_0,
-     .rest_help = "fail if there is a warning that the result may be wrong or incomplete"},
+     .flags = ES_REMOTE, .rest_help = "fail if there is a warning that the result may be wrong or incomplete"},
     {0},
 };

@@ -39,14 +39,14 @@ enum es_output {
 /* clang-format off */
 #define ES_CSV_OPTIONS(for_actions)                                                                               \
     {0, "exact", NULL, "with --output csv or tsv: write values unchanged, for programs rather than spreadsheets", \
-     ES_OPT_EXACT, .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),                          \
+     ES_OPT_EXACT, .flags = ES_REMOTE | ES_BY_TOOL, .actions = (for_actions),                          \
      .rest_help = "with output=csv or tsv: values unchanged, for programs rather than spreadsheets"},             \
     {0, "no-header", NULL, "with --output csv or tsv: leave out the line that names the columns",                 \
-     ES_OPT_NO_HEADER, .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .actions = (for_actions),                           \
+     ES_OPT_NO_HEADER, .flags = ES_BY_ADDRESS, .actions = (for_actions),                           \
      .other_names = "--no-headers --noheader --no-heading --noheadings --headerless-csv-output"}
 #define ES_TABLE_OPTIONS(for_actions)                                                \
     {'o', "output", "FORMAT", "json, or csv or tsv with a header", ES_OPT_LIST_OUTPUT, \
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_NEWER, .actions = (for_actions),           \
+     .flags = ES_REMOTE | ES_BY_TOOL, .actions = (for_actions),           \
      .other_names = "--csv --tsv"},                                                  \
     ES_CSV_OPTIONS(for_actions)
 /* clang-format on */

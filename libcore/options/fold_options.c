@@ -13,7 +13,7 @@ const struct es_option es_fold_how_options[] = {
     {0, "skip-invalid", NULL, "skip events that cannot be folded, then exit 8", .flags = ES_REMOTE,
      .rest_help = "leave out events that cannot be folded"},
     {0, "keep-state", "[KIND]", "continue from the state of a changed fold: a snapshot of KIND, or with --name",
-     .flags = ES_REMOTE | ES_ONCE | ES_SINCE_1_5,
+     .flags = ES_REMOTE | ES_ONCE,
      .rest_help = "continue from a snapshot of this former kind of fold; for a changed projection, without a value"},
     {0, "per-stream", NULL, "one state per stream, with stream_id, version and events", .flags = ES_REMOTE,
      .rest_help = "a line for each stream, with its version and state",
@@ -21,12 +21,11 @@ const struct es_option es_fold_how_options[] = {
     {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", .flags = ES_REMOTE,
      .rest_help = "the state of a stream that does not exist", .other_names = "--default"},
     {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
-     .flags = ES_BARE_BY_ADDRESS | ES_REST | ES_BY_TOOL | ES_NEWER,
+     .flags = ES_BARE_BY_ADDRESS | ES_REST | ES_BY_TOOL,
      .rest_help = "include archived events, from the directories that the server knows"},
     {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", .flags = ES_REMOTE,
      .rest_help = "404 if there was nothing to fold"},
-    {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen",
-     .flags = ES_ON_CLIENT | ES_ONCE | ES_NEWER},
+    {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen", .flags = ES_ON_CLIENT | ES_ONCE},
     {0},
 };
 
@@ -34,7 +33,7 @@ const struct es_option es_fold_instead_options[] = {
     {0, "reduce", "PROGRAM", "a jq program: . and $state are the state, $event the event", .flags = ES_REMOTE,
      .rest_help = "a jq program: . is the state, $event the event",
      .other_names = "--jq --reducer --expr --program --script --exec --with -e"},
-    {0, "reduce-file", "FILE", "the same, with the program in this file", .flags = ES_NEWER,
+    {0, "reduce-file", "FILE", "the same, with the program in this file",
      .other_names = "--jq-file --from-file --file -f"},
     {0, "sum", "PATH", "sum the numbers at a path such as .data.total", .flags = ES_REMOTE,
      .rest_help = "the sum of the numbers there"},
@@ -69,12 +68,11 @@ const struct es_option es_fold_snapshot_options[] = {
 };
 
 static const struct es_option output_options[] = {
-    {0, "fields", "NAMES", "print only these members of the state, like status,address.city",
-     .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .other_names = "--columns --cols --only --pick"},
+    {0, "fields", "NAMES", "print only these members of the state, like status,address.city", .flags = ES_BY_ADDRESS,
+     .other_names = "--columns --cols --only --pick"},
     {'o', "output", "FORMAT", "json, or csv or tsv with a header; with --fields also table or raw",
-     .flags = ES_BY_ADDRESS | ES_NEWER, .other_names = "--csv --tsv"},
-    {'R', "raw-output", NULL, "with one field: print its value, a string without quotes",
-     .flags = ES_BY_ADDRESS | ES_SINCE_1_3},
+     .flags = ES_BY_ADDRESS, .other_names = "--csv --tsv"},
+    {'R', "raw-output", NULL, "with one field: print its value, a string without quotes", .flags = ES_BY_ADDRESS},
     ES_CSV_OPTIONS(NULL),
     {0},
 };

@@ -7,32 +7,22 @@
 #include <stddef.h>
 
 enum es_option_flags {
-    ES_NEWER = 1 << 0,      /* added later: an abbreviation that matches only one older option keeps its meaning */
-    ES_SINCE_0_3 = 1 << 11, /* likewise, against those that are ES_NEWER too */
-    ES_SINCE_0_4 = 1 << 14, /* likewise, against all options of version 0.3 */
-    ES_SINCE_0_5 = 1 << 15, /* likewise, against all options of version 0.4 */
-    ES_SINCE_1_0 = 1 << 16, /* likewise, against those that are ES_SINCE_0_5 too */
-    ES_SINCE_1_1 = 1 << 17, /* likewise, against all options of version 1.0 */
-    ES_SINCE_1_2 = 1 << 18, /* likewise, against all options of version 1.1 */
-    ES_SINCE_1_3 = 1 << 19, /* likewise, against all options of version 1.2 */
-    ES_SINCE_1_4 = 1 << 20, /* likewise, against all options of version 1.3 */
-    ES_SINCE_1_5 = 1 << 21, /* likewise, against all options of version 1.4: every new option gets this one */
-    ES_ONCE = 1 << 1,       /* a second one on the command line is an error */
+    ES_ONCE = 1 << 0, /* a second one on the command line is an error */
 
     /* Its scope. Without one of these, it works only on a store's directory, and a server refuses it. An option that names a
      * file or a command must never be passed on to a server. */
-    ES_ON_CLIENT = 1 << 2,       /* it concerns the client's host, and is not sent */
-    ES_BY_ADDRESS = 1 << 3,      /* the server passes it on to its tool */
-    ES_BARE_BY_ADDRESS = 1 << 4, /* likewise, but only without its optional argument; as a parameter it is a switch */
-    ES_REST = 1 << 5,            /* a parameter of the routes that name its table */
+    ES_ON_CLIENT = 1 << 1,       /* it concerns the client's host, and is not sent */
+    ES_BY_ADDRESS = 1 << 2,      /* the server passes it on to its tool */
+    ES_BARE_BY_ADDRESS = 1 << 3, /* likewise, but only without its optional argument; as a parameter it is a switch */
+    ES_REST = 1 << 4,            /* a parameter of the routes that name its table */
     ES_REMOTE = ES_BY_ADDRESS | ES_REST,
 
     /* As a parameter. */
-    ES_REPEATS = 1 << 6,
-    ES_REQUIRED = 1 << 7,
-    ES_OPERAND = 1 << 8,       /* for the tool it is an operand, not an option */
-    ES_BY_TOOL = 1 << 9,       /* the server does not evaluate it in its own process: the route runs its tool */
-    ES_NOT_FOR_TOOL = 1 << 10, /* only the server evaluates it */
+    ES_REPEATS = 1 << 5,
+    ES_REQUIRED = 1 << 6,
+    ES_OPERAND = 1 << 7,      /* for the tool it is an operand, not an option */
+    ES_BY_TOOL = 1 << 8,      /* the server does not evaluate it in its own process: the route runs its tool */
+    ES_NOT_FOR_TOOL = 1 << 9, /* only the server evaluates it */
 };
 
 /* A table ends with {0}. A row that ends with its help names that member (.help =), or the compiler misses the others. */

@@ -7,7 +7,7 @@ const struct es_option es_schema_definition_options[] = {
     {0, "step", "FROM=FILE", "jq program that turns an event of version FROM into the next", .flags = ES_ON_CLIENT,
      .actions = "register test"},
     {0, "step-jq", "FROM=PROGRAM", "the same, given inline; leave out a step that changes nothing",
-     .flags = ES_ON_CLIENT | ES_NEWER, .actions = "register test"},
+     .flags = ES_ON_CLIENT, .actions = "register test"},
     {0, "renamed-from", "TYPE", "an earlier name of the type; repeatable", .flags = ES_BY_ADDRESS,
      .actions = "register test"},
     {0, "check", "FILE", "jq program that yields true for a valid event of the current version",
@@ -21,7 +21,7 @@ const struct es_option es_schema_definition_options[] = {
 
 static const struct es_option other_options[] = {
     {0, "description", "TEXT", "with register: what the type means; it stays until another is given",
-     .flags = ES_ONCE | ES_BY_ADDRESS | ES_NEWER, .actions = "register"},
+     .flags = ES_ONCE | ES_BY_ADDRESS, .actions = "register"},
     {0, "replace", NULL, "with register: replace another definition of the same version", .flags = ES_BY_ADDRESS,
      .actions = "register", .other_names = "--force --overwrite"},
     {0, "program", "WHICH", "with get: print only a jq program: the number of a step, or check",

@@ -22,7 +22,7 @@
 const struct es_option es_selection_options[] = {
     {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams",
      .other_names = "--all-streams --everything"},
-    {0, "link", "NAME", "select this derived stream (esdb-link)", ES_OPT_LINK, .flags = ES_REMOTE | ES_ONCE | ES_NEWER,
+    {0, "link", "NAME", "select this derived stream (esdb-link)", ES_OPT_LINK, .flags = ES_REMOTE | ES_ONCE,
      .rest_help = "the events of this link, instead of streams"},
     {0, "system", NULL, "let --all and patterns match system streams ($...)", .id = ES_OPT_SYSTEM},
     {0, "literal", NULL, "take stream names literally: *, ? and \\ are ordinary characters", ES_OPT_LITERAL,
@@ -48,20 +48,18 @@ const struct es_option es_filter_options[] = {
      .rest_help = "require all tags"},
     /* Not a parameter, since HTTP clients reorder those: `match` has "$or". */
     {0, "union", NULL, "begin another set of --type, --tag and --all-tags; any set must match", ES_OPT_UNION,
-     .flags = ES_BY_ADDRESS | ES_SINCE_0_3},
+     .flags = ES_BY_ADDRESS},
     {0, "id", "EVENT_ID", "only events with this id; repeatable; needs neither STREAM nor --all", ES_OPT_ID,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "with this event id; several: any of them",
      .other_names = "--event-id --uuid"},
     {0, "grep", "TEXT", "only events whose data contains this plain text; if repeated, any must match", ES_OPT_GREP,
-     .flags = ES_REMOTE | ES_REPEATS | ES_SINCE_0_4,
-     .rest_help = "whose data contains this plain text; several: any of them",
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "whose data contains this plain text; several: any of them",
      .other_names = "-g -F --search --contains --text --find --pattern --like --fixed-strings"},
-    {'i', "ignore-case", NULL, "with --grep: upper and lower case are the same", ES_OPT_IGNORE_CASE,
-     .flags = ES_REMOTE | ES_SINCE_0_4, .rest_help = "with grep: upper and lower case are the same",
+    {'i', "ignore-case", NULL, "with --grep: upper and lower case are the same", ES_OPT_IGNORE_CASE, .flags = ES_REMOTE,
+     .rest_help = "with grep: upper and lower case are the same",
      .other_names = "--case-insensitive --insensitive --nocase --regexp-ignore-case"},
     {'E', "extended-regexp", NULL, "with --grep: the texts are regular expressions, as in jq", ES_OPT_EXTENDED_REGEXP,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_1_1,
-     .rest_help = "with grep: the texts are regular expressions, as in jq",
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "with grep: the texts are regular expressions, as in jq",
      .other_names = "-P --regexp --perl-regexp --egrep --grep-regex"},
     {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
      .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
@@ -84,22 +82,21 @@ const struct es_option es_time_options[] = {
      .flags = ES_REMOTE, .rest_help = "up to this time, inclusive",
      .other_names = "-U --before --older-than --end-time --to-time --to-date"},
     {0, "log-time", "PATH", "use the time at PATH, like .data.time, or .data for lines of text; repeatable",
-     ES_OPT_LOG_TIME, .flags = ES_REMOTE | ES_BY_TOOL | ES_REPEATS | ES_SINCE_0_4,
+     ES_OPT_LOG_TIME, .flags = ES_REMOTE | ES_BY_TOOL | ES_REPEATS,
      .rest_help = "use the time at this path, not that of the append; several: the first that has one",
      .other_names = "--time-field --timestamp-field --time-key --event-time"},
     {0, "log-time-format", "FORMAT", "with --log-time: also read times in this strptime format, like '%y%m%d %H%M%S'",
-     ES_OPT_LOG_TIME_FORMAT, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
+     ES_OPT_LOG_TIME_FORMAT, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE,
      .rest_help = "with log-time: also read times in this strptime format"},
     {0, "log-time-only", NULL, "only --log-time-format, at the beginning of the value, is a time", ES_OPT_LOG_TIME_ONLY,
-     .flags = ES_REMOTE | ES_BY_TOOL | ES_SINCE_1_0,
-     .rest_help = "only log-time-format, at the beginning of the value, is a time"},
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "only log-time-format, at the beginning of the value, is a time"},
     AS_OF,
     {0},
 };
 
 const struct es_option es_parse_options[] = {
     {0, "parse", "PATTERN", "split lines into fields of .data: '<ip> <_> [<time>] <rest>', combined or logfmt",
-     ES_OPT_PARSE, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE | ES_SINCE_0_5,
+     ES_OPT_PARSE, .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE,
      .rest_help = "split lines of text into fields of the data: a pattern with <name> and <_>, combined or logfmt",
      .other_names = "--extract --grok --logfmt"},
     {0},
@@ -107,14 +104,13 @@ const struct es_option es_parse_options[] = {
 
 const struct es_option es_upcast_options[] = {
     {0, "upcast", NULL, "events in their current version (esdb-schema); filters see the result", ES_OPT_UPCAST,
-     .flags = ES_REMOTE | ES_NEWER,
-     .rest_help = "events in the current version of their schemas; filters see the result"},
+     .flags = ES_REMOTE, .rest_help = "events in the current version of their schemas; filters see the result"},
     {0},
 };
 
 const struct es_option es_erasure_options[] = {
     {0, "erasures", NULL, "include notices of erasures ($event-erased) and permanent deletions ($stream-closed)",
-     ES_OPT_ERASURES, .flags = ES_REMOTE | ES_NEWER},
+     ES_OPT_ERASURES, .flags = ES_REMOTE},
     {0},
 };
 

@@ -7,8 +7,8 @@ const struct es_option es_snapshot_save_options[] = {
     {'m', "metadata", "KEY=VALUE", "metadata to save with it, shown by list; repeatable",
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "metadata to save with it", .actions = "save"},
     {0, "raw", NULL, "save the bytes unchanged, even if they are JSON", .flags = ES_REMOTE, .actions = "save"},
-    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported",
-     .flags = ES_BY_ADDRESS | ES_NEWER, .actions = "save"},
+    {0, "history", "MARK", "exit 9 unless the store has the history that load --json reported", .flags = ES_BY_ADDRESS,
+     .actions = "save"},
     {0},
 };
 
@@ -31,8 +31,7 @@ const struct es_option es_snapshot_choice_options[] = {
 static const struct es_option table_options[] = {ES_TABLE_OPTIONS("list"), {0}};
 
 static const struct es_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)",
-     .flags = ES_BY_ADDRESS | ES_ONCE | ES_NEWER},
+    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)", .flags = ES_BY_ADDRESS | ES_ONCE},
     {0},
 };
 

@@ -5,8 +5,7 @@ const struct es_option es_stream_list_options[] = {
     {0, "system", NULL, "include system streams ($...)", .actions = "list", .other_names = "--all -a"},
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_REMOTE,
      .rest_help = "stream names are not patterns", .actions = "list"},
-    {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE | ES_NEWER,
-     .actions = "list"},
+    {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE, .actions = "list"},
     {0, "count", NULL, "print the number of streams only", .flags = ES_REMOTE,
      .rest_help = "the number of streams only", .actions = "list", .other_names = "-c"},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE,
@@ -21,7 +20,7 @@ static const struct es_option options[] = {
 };
 
 static const struct es_option link_options[] = {
-    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)", .flags = ES_BY_ADDRESS | ES_NEWER,
+    {0, "link", "NAME", "instead of STREAM: this derived stream (esdb-link)", .flags = ES_BY_ADDRESS,
      .actions = "info and version and exists and set"},
     {0},
 };
@@ -41,8 +40,7 @@ const struct es_option es_stream_delete_options[] = {
      .other_names = "--permanent --purge --tombstone"},
     {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
      .rest_help = "with hard: the name of the stream again", .actions = "delete", .other_names = "--force --yes -f -y"},
-    {0, "reason", "TEXT", "record why, for esdb-proof verify to show", .flags = ES_REMOTE | ES_SINCE_0_4,
-     .actions = "delete"},
+    {0, "reason", "TEXT", "record why, for esdb-proof verify to show", .flags = ES_REMOTE, .actions = "delete"},
     {0},
 };
 
@@ -58,17 +56,17 @@ const struct es_option es_stream_set_options[] = {
     {0, "max-count", "N", "let esdb-scavenge remove all but the newest N events when it runs; 0: no limit",
      .flags = ES_REMOTE, .actions = "set", .other_names = "--keep --keep-last --maxlen --max-events"},
     {0, "max-size", "SIZE", "let esdb-scavenge remove the oldest events while the store is larger: 20G; 0: no limit",
-     .flags = ES_REMOTE | ES_SINCE_0_5, .actions = "set", .other_names = "--max-bytes --vacuum-size"},
+     .flags = ES_REMOTE, .actions = "set", .other_names = "--max-bytes --vacuum-size"},
     {0, "archive", "[DIRECTORY]", "every scavenge archives the events before it removes them; default: STORE/archive",
-     .flags = ES_SINCE_1_0, .actions = "set"},
-    {0, "no-archive", NULL, "take back --archive for this PATTERN", .flags = ES_SINCE_1_0, .actions = "set"},
+     .actions = "set"},
+    {0, "no-archive", NULL, "take back --archive for this PATTERN", .actions = "set"},
     {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
      .rest_help = "keep the limit that is not given", .actions = "set"},
     {0},
 };
 
 static const struct es_option hash_options[] = {
-    {0, "seed", "N", "the seed of xxh64 and xxh3; default 0, which partitions use", .flags = ES_ON_CLIENT | ES_NEWER,
+    {0, "seed", "N", "the seed of xxh64 and xxh3; default 0, which partitions use", .flags = ES_ON_CLIENT,
      .actions = "hash"},
     {0},
 };

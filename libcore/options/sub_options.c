@@ -34,8 +34,8 @@ const struct es_option es_sub_lag_options[] = {
 const struct es_option es_sub_change_options[] = {
     {0, "force", NULL, "even if a process holds the subscription; that process then exits", .flags = ES_REMOTE,
      .rest_help = "even if another process holds it", .actions = "seek, remove", .other_names = "-f --yes -y"},
-    {0, "dry-run", NULL, "with seek: say what it would skip or replay, and change nothing",
-     .flags = ES_BY_ADDRESS | ES_SINCE_1_3, .actions = "seek"},
+    {0, "dry-run", NULL, "with seek: say what it would skip or replay, and change nothing", .flags = ES_BY_ADDRESS,
+     .actions = "seek"},
     {0},
 };
 

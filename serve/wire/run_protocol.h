@@ -26,7 +26,6 @@ enum sv_run_request {
  *   CLAIM        the last RUN_CLAIM: the client takes no more events from that run, so its lease need not expire first
  *   FILES        the operands that are files on the client, between line feeds
  *   HAS_HEADER   an earlier run has printed the header of --output csv or tsv
- *   MAYBE_TIME   an operand that is refused if it names no stream: see cmd/options/abbreviations.h
  *   SEEN         --seen was given
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
