@@ -20,7 +20,7 @@ const struct es_option es_append_event_options[] = {
     {0, "no-data", NULL, "append an event without data", OPT_NO_DATA,
      .other_names = "--empty --allow-empty --null --null-input"},
     {0, "event-id", "ID", "set the event id; default: a new UUIDv7", OPT_EVENT_ID, .flags = ES_ONCE,
-     .other_names = "--uuid --message-id --msg-id --idempotency-key"},
+     .other_names = "--id --uuid --message-id --msg-id --idempotency-key"},
     {0},
 };
 

@@ -114,15 +114,6 @@ esdb-append: try 'esdb-append --help'"
     usage '-m tags=... cannot be used with --tag; give each tag with --tag' -t A --no-data --tag a -m tags=b s
 }
 
-@test "abbreviations of older options keep their meaning beside newer ones" {
-    esdb-append --r --ty A s <<<one
-    esdb-append --m=a=b --e=0 s <<<'{"event_type":"B"}'
-    run esdb-read s --fields event_type,data,metadata
-    assert_output '{"event_type":"A","data":"one\n"}
-{"event_type":"B","metadata":{"a":"b"}}'
-    usage 'ambiguous option --t; use one of --text, --tsv, --type, --tag, --timeout' --t A s
-}
-
 @test "a person hears that an id like 19360e42 becomes a number, and the advice keeps it" {
     run -0 script -qec 'esdb-append -q --strict -t A -d "the commit=19360e42" ids' /dev/null </dev/null
     assert_regex "$output" 'hint: the value of the commit is stored as a number .* use (--text .*)'$'\r'

@@ -276,7 +276,7 @@ esdb-read: try 'esdb-read --help'"
     }
     check 'unknown option -Y' -Y
     check 'unknown option --bogus' --bogus=1
-    check 'ambiguous option --li; use one of --link, --literal, --limit' --li
+    check 'unknown option --li; did you mean --link or --literal or --limit?' --li
     check '-n needs an argument' --all -n
     check '--from needs an argument' --from
     check '--count takes no argument' --count=3

@@ -417,7 +417,7 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     assert_equal "$(for k in 1 2; do esdb-tail --name halves 'new-*' --partition $k/2 --once; done | lines_of)" 4
 }
 
-@test "create rejects invalid requests and records nothing; its options break no abbreviation" {
+@test "create rejects invalid requests and records nothing" {
     for arguments in 'create x' 'create x s --select .[' 'create x s --group --partition 1/2' 'create x s --partition 1/65' \
         'create x s --force' 'list --all' 'list -t A' 'list --from end' 'list --partition 1/2'; do
         read -ra words <<<"$arguments"
@@ -428,9 +428,6 @@ ESDB UNKNOWN - 0 subscriptions, greatest lag 0, 0 parked | lag=0;; parked=0'
     assert_failure 4
     run esdb-sub exists x
     assert_failure 4
-    esdb-sub create x s
-    esdb-sub --s "$ESDB_STORE" check --m 1000 --w 1000 x
-    esdb-sub remove --f x
 }
 
 @test "--if-free exits 0 without a message while another process holds the subscription" {

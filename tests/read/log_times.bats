@@ -255,13 +255,13 @@ formats() {
     reads 2024-03-05T08:00:00 '2024-03-05 10:00:00 GMT+0200 x'
 }
 
-@test "--log-time-format reads other forms, and takes no abbreviation of --log-time" {
+@test "--log-time-format reads other forms" {
     reads 2008-11-09T20:36:15 '081109 203615 148 INFO' --log-time-format '%y%m%d %H%M%S'
     reads 2017-12-23T22:15:29.606 'a|20171223-22:15:29:606|Step' --log-time-format '%Y%m%d-%H:%M:%S:%f|'
     reads 2023-10-30T16:49:06 '[10.30 16:49:06] chrome' --log-time-format '[%m.%d %H:%M:%S]'
     reads 2024-03-05T09:00:00 'at 05_03_2024 10h00 +0100' --log-time-format '%d_%m_%Y %Hh%M %z'
     reads 2024-03-05T10:00:00 '2024-03-05 10:00:00 usual' --log-time-format '%d_%m'
-    finds 0 log5 --log-t .data --since 2024-03-05
+    finds 0 log5 --log-time .data --since 2024-03-05
     run -2 esdb-read log1 --log-time-format '%m%d'
     assert_output --partial 'needs --log-time'
     local format

@@ -142,15 +142,6 @@ esdb-read: try 'esdb-read --help'"
     assert_message 2 "esdb: unknown tool 'ls'; here that is: esdb stream list"
 }
 
-@test "abbreviations mean the options that they always meant" {
-    events 3 s | esdb-append -q
-    for option in --cou --coun --count; do assert_equal "$(esdb-read s $option)" 3; done
-    assert_equal "$(esdb-read s --ty Even --cou)" 2
-    assert_equal "$(esdb-read s --n | tr -cd '\0' | wc -c)" 3
-    assert_equal "$(esdb-fold s --red '. + 1')" 3
-    assert_equal "$(esdb-scavenge --s store --dry-run --keep 1 --no-require-snapshot s | jq .count)" 2
-}
-
 @test "\\d in a regular expression is pointed out" {
     events 1 order-7 | esdb-append -q
     run_split esdb-read --regex 'order-\d' --count

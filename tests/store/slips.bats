@@ -54,13 +54,21 @@ advises() {
     advises 'esdb read --grep' esdb search text
 }
 
-@test "a usage error says how abbreviations were read" {
-    advises '--jq was read as --jq-timeout, but you may mean --reduce' esdb-fold orders --jq .a
-    advises '--rev was read as --reverse; --lim was read as --limit' esdb-read orders --rev --lim
-    run -2 esdb-read orders --limit x
-    refute_output --partial 'was read as'
-    run -0 esdb-read orders --lim 2 --count
-    assert_output 2
+# bats test_tags=quick
+@test "the beginning of an option is refused, with the whole name" {
+    advises 'unknown option --lim; did you mean --limit?' esdb-read orders --lim 2
+    advises 'unknown option --cou; did you mean --count or --count-by?' esdb-read orders --cou
+    advises 'unknown option --time; did you mean --timeout?' esdb-read orders --time=5s
+    advises 'did you mean --atomic?' esdb-append -t A --no-data --at 2001-01-01
+    advises 'unknown option --id; use --event-id ID: ' esdb-append -t A --no-data --id 7 orders
+    assert_output --partial 'Or did you mean --idempotent?'
+    advises 'did you mean --until-end? Otherwise, esdb-read has --until' esdb-tail orders --until 2001-01-01
+    assert_equal "$(esdb-read --all --count)" 3
+}
+
+@test "a value or an operand may look like the beginning of an option" {
+    esdb-append -q -t --ty --no-data -- --lim
+    assert_equal "$(esdb-read --count --type --ty -- --lim)" 1
 }
 
 @test "--version with a number is refused" {
@@ -113,44 +121,6 @@ advises() {
     refute_output --partial 'segments compressed'
 }
 
-@test "esdb-tail refuses --until TIME before it runs a command" {
-    for option in --until --unt; do
-        run -2 esdb-tail orders --from start "$option" 2001-01-01 --exec -- touch handled
-        assert_output --partial "--until TIME is an option of esdb-read; here $option means --until-end"
-    done
-    [ ! -e handled ]
-}
-
-@test "--until still means --until-end before a stream, even one that is named like a time" {
-    events 2 2001-01-01 | esdb-append -q
-    run -0 --separate-stderr esdb-tail --from start --until orders
-    assert_equal "${#lines[@]} $stderr" '3 '
-    run -0 --separate-stderr esdb-tail --from start orders --until 2001-01-01
-    assert_equal "${#lines[@]} $stderr" '5 '
-    run -0 --separate-stderr esdb-tail --from start orders --until
-    assert_equal "${#lines[@]} $stderr" '3 '
-}
-
-@test "where the stream cannot decide, an option of another tool gets a warning" {
-    run -0 esdb-append -q -t A --no-data --at 2001-01-01
-    assert_output --partial 'warning: --at TIME is an option of esdb-stream; here --at means --atomic'
-    run -0 esdb-append -q -t A --no-data --atomic 2001-01-02
-    assert_output ''
-    start_server
-    run -0 esdb-tail -S "$URL" --from start orders --until 2001-01-01
-    assert_output --partial 'warning: --until TIME is an option of esdb-read'
-}
-
-@test "by address too, esdb-tail refuses --until TIME before it runs a command, unless a stream has that name" {
-    start_server
-    run -2 esdb-tail -S "$URL" orders --from start --until 2001-01-01 --exec -- touch handled
-    assert_output --partial "'2001-01-01' is a time, and no stream has that name"
-    [ ! -e handled ]
-    events 1 2001-01-01 | esdb-append -q
-    run -0 esdb-tail -S "$URL" orders --from start --until 2001-01-01 --exec -- touch handled
-    [ -e handled ]
-}
-
 @test "a local time that the clocks repeat or skip gets a warning, once" {
     export TZ='CET-1CEST,M3.5.0,M10.5.0/3'
     run -0 --separate-stderr esdb-read orders --since 2025-10-26T02:30 --count
@@ -164,13 +134,6 @@ advises() {
         run -0 esdb-read orders --since "$time" --count
         assert_output 3
     done
-}
-
-@test "an abbreviation that takes the same kind of value as another tool's option is pointed out only at a terminal" {
-    run -0 at_terminal 'esdb-tail --name a --from start --once --max 2 orders'
-    assert_output --partial 'warning: here --max means --max-queue'
-    run -0 --separate-stderr esdb-tail --name b --from start --once --max 2 orders
-    assert_equal "$stderr" ''
 }
 
 @test "esdb-stat --memory warns if the mounted control groups begin above its namespace" {
