@@ -92,18 +92,13 @@ static const struct cmd_tool tool = {
 static const char *const actions[ACTIONS] = {"list",   "read",   "verify",   "restore",
                                              "exists", "delete", "relocate", "parse-key"};
 
-/* Earlier versions accepted these options, so they are not refused. */
-static void warn_of_filters(const struct es_option *group) {
-    for (const struct es_option *o = group; o->name; o++)
-        if (cmd_was_given(o->name))
-            es_warn(ES_WARN_IGNORED_OPTION,
-                    "list ignores --%s, because it selects only by stream; use read to filter events", o->name);
-}
+static void refuse_filters(const char *reason) {
+    const struct es_option *const filters[] = {es_filter_options, es_time_options};
 
-static void refuse_filters(const struct es_option *group) {
-    for (const struct es_option *o = group; o->name; o++)
-        if (cmd_was_given(o->name))
-            cmd_usage_error("delete --before deletes whole archives, and cannot be used with --%s", o->name);
+    for (size_t i = 0; i < sizeof filters / sizeof *filters; i++)
+        for (const struct es_option *o = filters[i]; o->name; o++)
+            if (cmd_was_given(o->name))
+                cmd_usage_error("%s, and cannot be used with --%s", reason, o->name);
 }
 
 static void check_delete_old(struct cmd_archive_request *r, char **streams, int count) {
@@ -114,8 +109,7 @@ static void check_delete_old(struct cmd_archive_request *r, char **streams, int 
         cmd_usage_error("--before: '%s' has no unit; write a time such as -365d for 365 days ago", r->before);
     cmd_refuse_both("before", "lost");
     cmd_refuse_both("before", "link");
-    refuse_filters(es_filter_options);
-    refuse_filters(es_time_options);
+    refuse_filters("delete --before deletes whole archives");
     if (cmd_range_given())
         cmd_usage_error("delete --before selects only by stream");
     if (cmd_first("archive") && cmd_next(cmd_first("archive")))
@@ -164,10 +158,8 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
     if (r->action != READ && (cmd_has("grep") || cmd_has("log-time")))
         cmd_usage_error("--grep and --log-time can only be used with read, not with %s", name);
-    if (r->action == LIST) {
-        warn_of_filters(es_filter_options);
-        warn_of_filters(es_time_options);
-    }
+    if (r->action == LIST)
+        refuse_filters("list selects only by stream, unlike read");
     if (r->count_only && cmd_output_given())
         cmd_usage_error("--count cannot be used with --output, --fields, --jq or -0");
     if (r->into && (r->into[0] == '\0' || fmt_is_system(fmt_text(r->into))))

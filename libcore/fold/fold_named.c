@@ -167,17 +167,15 @@ static int begin_with_state(struct named *n, struct esdb_text data, struct esdb_
 }
 
 /* Accepts whatever has changed since the state was saved. */
-static int take_over(struct named *n, struct esdb_text data, enum es_schema_difference schemas,
-                     struct esdb_error *err) {
+static int take_over(struct named *n, struct esdb_text data, bool schemas_differ, struct esdb_error *err) {
     char room[ES_FOLD_SIGNATURE_ROOM], init[ES_FOLD_CHECKSUM_ROOM];
     es_fold_init_checksum(n->fold, init);
     const bool has_other_init = n->fold->given_init.len > 0 && strcmp(init, n->saved_init) != 0;
     if (has_other_init)
         memcpy(n->saved_init, init, sizeof init);
-    n->is_taken_over = has_other_init || schemas == ES_SCHEMAS_DIFFERENT ||
-                       strcmp(n->selector, n->sub->record.selector) != 0 ||
+    n->is_taken_over = has_other_init || schemas_differ || strcmp(n->selector, n->sub->record.selector) != 0 ||
                        !fmt_json_string_equal(fmt_json_get(data, "fold"), es_fold_signature(n->fold, room));
-    return schemas == ES_SCHEMAS_DIFFERENT ? esdb_end_position(n->db, &n->schemas_end, err) : 0;
+    return schemas_differ ? esdb_end_position(n->db, &n->schemas_end, err) : 0;
 }
 
 /* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
@@ -185,7 +183,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     struct esdb_text state = fmt_json_get(e->data, "state");
     const bool keeps_state = n->fold->keeps_state;
     enum es_stale stale;
-    enum es_schema_difference schemas;
+    bool schemas_differ;
     n->rebuilds = NULL;
     if (!fmt_text_is(fmt_json_get(e->data, "selector"), n->sub->record.selector))
         return 0;
@@ -201,11 +199,11 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         return es_fail(err, -ENOMEM, "%s", n->room);
     int rc = es_projection_check(n->db, &n->made, &stale, err);
     if (rc == 0)
-        rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas, err);
+        rc = es_schemas_compare(n->db, n->made.query, n->made.position, &schemas_differ, err);
     if (rc != 0)
         return rc;
     take_init_checksum(n, e->data);
-    if (stale != ES_NOT_STALE || (schemas == ES_SCHEMAS_DIFFERENT && !keeps_state)) {
+    if (stale != ES_NOT_STALE || (schemas_differ && !keeps_state)) {
         es_buffer_release(&n->made.sources.names);
         n->made = (struct es_projection){.query = n->made.query};
         n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : after_schema_change;
@@ -216,7 +214,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (!es_json_number(e->data, "delivered", &n->delivered))
         n->delivered = UINT64_MAX;
     n->schemas_end = n->made.position;
-    rc = keeps_state ? take_over(n, e->data, schemas, err) : 0;
+    rc = keeps_state ? take_over(n, e->data, schemas_differ, err) : 0;
     return rc == 0 ? begin_with_state(n, e->data, err) : rc;
 }
 
@@ -408,18 +406,16 @@ static int save_first(struct named *n, bool is_partial, struct esdb_error *err) 
     return save(n, since, err);
 }
 
-/* Saves a state that was continued. Version 1.2 discards a state that is older than any change of a schema, so such a state is
- * saved even without new events. */
+/* Saves a state that was continued. */
 static int save_continued(struct named *n, bool wants_warnings, struct esdb_error *err) {
-    enum es_schema_difference schemas;
-    int rc = es_schemas_compare(n->db, n->made.query, n->schemas_end, &schemas, err);
+    bool schemas_differ;
+    int rc = es_schemas_compare(n->db, n->made.query, n->schemas_end, &schemas_differ, err);
     if (rc != 0)
         return rc;
     /* If they have changed since the state was loaded, its new position could hide that from later runs. */
-    if (schemas == ES_SCHEMAS_DIFFERENT)
+    if (schemas_differ)
         return FOLD_AGAIN;
-    const bool is_due =
-        n->fold->state[0].events > 0 || n->is_taken_over || lacks_count(n) || schemas == ES_SCHEMAS_UNRELATED;
+    const bool is_due = n->fold->state[0].events > 0 || n->is_taken_over || lacks_count(n);
     const struct es_fold_run run = {n->made.position, n->made.passed, n->has_copies, is_due};
     if (wants_warnings)
         rc = es_fold_check_links(n->fold, n->db, n->made.query, &run, err);

@@ -259,11 +259,11 @@ void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
 }
 
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {
-    enum es_schema_difference schemas;
+    bool schemas_differ;
 
     if (q->as_of == UINT64_MAX || !es_is_watched())
         return;
-    if (es_schemas_compare(db, q, q->as_of + 1, &schemas, NULL) == 0 && schemas == ES_SCHEMAS_DIFFERENT)
+    if (es_schemas_compare(db, q, q->as_of + 1, &schemas_differ, NULL) == 0 && schemas_differ)
         es_hint("events are upcast with the schemas of that time, which have changed since; %s",
                 ES_ADVICE("for today's schemas, use --until TIME instead of --as-of"));
 }

@@ -49,10 +49,10 @@ static void warn_of_stopped_projections(esdb *db, struct esdb_text type, uint64_
     struct esdb_error why = {0};
     int rc = es_saved_projections_load(db, &all, &why);
     for (ES_EACH(es_saved_projection, p, all)) {
-        enum es_schema_difference difference = ES_SCHEMAS_SAME;
+        bool schemas_differ = false;
         if (rc == 0 && p->must_rebuild)
-            rc = es_schemas_compare(db, p->made.query, position, &difference, &why);
-        if (rc == 0 && difference == ES_SCHEMAS_DIFFERENT)
+            rc = es_schemas_compare(db, p->made.query, position, &schemas_differ, &why);
+        if (rc == 0 && schemas_differ)
             rc = es_saved_projection_check(db, p, &why);
         if (p->lacks_events)
             es_warn(ES_WARN_AFFECTED_CONSUMERS,

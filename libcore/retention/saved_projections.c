@@ -25,7 +25,7 @@ static void release(struct es_saved_projection *p) {
 static int take_state(const esdb_subscription *sub, struct esdb_text data, struct es_saved_projection *p,
                       struct esdb_error *err) {
     enum es_stale stale = ES_NOT_STALE;
-    enum es_schema_difference schemas = ES_SCHEMAS_SAME;
+    bool schemas_differ = false;
     uint64_t created_us;
     if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
         p->must_rebuild = true;
@@ -40,8 +40,8 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
         return es_fail(err, -ENOMEM, "%s", p->name);
     int rc = es_projection_check(sub->db, &p->made, &stale, err);
     if (rc == 0)
-        rc = es_schemas_compare(sub->db, p->made.query, p->made.position, &schemas, err);
-    p->must_rebuild = stale != ES_NOT_STALE || schemas == ES_SCHEMAS_DIFFERENT;
+        rc = es_schemas_compare(sub->db, p->made.query, p->made.position, &schemas_differ, err);
+    p->must_rebuild = stale != ES_NOT_STALE || schemas_differ;
     return rc;
 }
 

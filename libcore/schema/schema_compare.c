@@ -61,21 +61,12 @@ static bool has_different_type(const esdb_schemas *own, const esdb_schemas *othe
     return false;
 }
 
-static enum es_schema_difference compare(const esdb_schemas *then, const esdb_schemas *now, const struct esdb_query *q,
-                                         const struct es_union *any) {
-    if (now->version == (then ? then->version : -1))
-        return ES_SCHEMAS_SAME;
-    if (has_different_type(then, now, q, any) || has_different_type(now, then, q, any))
-        return ES_SCHEMAS_DIFFERENT;
-    return ES_SCHEMAS_UNRELATED;
-}
-
-int es_schemas_compare(esdb *db, const struct esdb_query *q, uint64_t end_position, enum es_schema_difference *out,
+int es_schemas_compare(esdb *db, const struct esdb_query *q, uint64_t end_position, bool *differ,
                        struct esdb_error *err) {
     esdb_schemas *then = NULL, *now = NULL;
     struct es_pool pool = {0};
     struct es_union any;
-    *out = ES_SCHEMAS_SAME;
+    *differ = false;
     if (!(q->flags & ESDB_UPCAST))
         return 0;
     int rc = es_union_parse(&pool, q->match, &any, err);
@@ -83,8 +74,8 @@ int es_schemas_compare(esdb *db, const struct esdb_query *q, uint64_t end_positi
         rc = esdb_schemas_open(db, end_position - 1, &then, err);
     if (rc == 0)
         rc = esdb_schemas_open(db, UINT64_MAX, &now, err);
-    if (rc == 0)
-        *out = compare(then, now, q, &any);
+    if (rc == 0 && now->version != (then ? then->version : -1))
+        *differ = has_different_type(then, now, q, &any) || has_different_type(now, then, q, &any);
     esdb_schemas_close(now);
     esdb_schemas_close(then);
     es_pool_release(&pool);

@@ -9,14 +9,8 @@
 /* Returns whether both sets upcast events of the type in the same way. A set is NULL where nothing is upcast. */
 bool es_schemas_upcast_alike(const esdb_schemas *a, const esdb_schemas *b, struct esdb_text type);
 
-enum es_schema_difference {
-    ES_SCHEMAS_SAME,      /* none was changed, or the query does not upcast */
-    ES_SCHEMAS_UNRELATED, /* the changes do not matter to the query */
-    ES_SCHEMAS_DIFFERENT,
-};
-
-/* Compares today's schemas with those that the store had when it ended at end_position. */
-int es_schemas_compare(esdb *db, const struct esdb_query *q, uint64_t end_position, enum es_schema_difference *out,
+/* Finds out whether the schemas have changed since the store ended at end_position, in a way that matters to the query. */
+int es_schemas_compare(esdb *db, const struct esdb_query *q, uint64_t end_position, bool *differ,
                        struct esdb_error *err);
 
 #endif

@@ -185,7 +185,7 @@ static int check_undeletions(const esdb_subscription *s, const struct esdb_query
 
 /* ESDB_END: the selector may match more events before `until` than when the log ended at the position, so the record would skip some. */
 static int check_selection(const esdb_subscription *s, uint64_t until, uint64_t position, struct esdb_error *err) {
-    enum es_schema_difference schemas = ES_SCHEMAS_SAME;
+    bool schemas_differ = false;
     esdb_selector *selector;
     int rc = esdb_selector_read(fmt_text(s->record.selector), &selector, err);
 
@@ -195,9 +195,9 @@ static int check_selection(const esdb_subscription *s, uint64_t until, uint64_t 
     const struct esdb_query *q = esdb_selector_query(selector);
 
     if (q->select.at || q->match.at || q->type_count > 0 || q->where_count > 0 || q->tag_count > 0)
-        rc = es_schemas_compare(s->db, q, position, &schemas, err);
+        rc = es_schemas_compare(s->db, q, position, &schemas_differ, err);
     if (rc == 0)
-        rc = schemas == ES_SCHEMAS_DIFFERENT ? ESDB_END : check_undeletions(s, q, until, position, err);
+        rc = schemas_differ ? ESDB_END : check_undeletions(s, q, until, position, err);
     esdb_selector_close(selector);
     return rc;
 }

@@ -267,11 +267,11 @@ assert_restores() {
 }
 
 # bats test_tags=quick
-@test "list says that it does not filter events" {
+@test "list refuses filters, because it selects only by stream" {
     archive_twice
-    run -0 esdb-archive list a --type U --since 2020-01-01
-    assert_line --partial 'list ignores --type'
-    assert_line --partial 'list ignores --since'
+    run -2 esdb-archive list a --type U
+    assert_output --partial 'list selects only by stream, unlike read, and cannot be used with --type'
+    run -2 esdb-archive list a --since 2020-01-01
 }
 
 # bats test_tags=quick
