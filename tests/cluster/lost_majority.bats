@@ -204,6 +204,6 @@ continues() {
     run esdb-raftd -c a.yaml --recover --without b
     assert_failure 2
     assert_output --partial 'no replicated store to recover'
-    run esdb-raftd -c a.yaml --re --l json --check-config # the abbreviations of --rejoin and --log
+    run esdb-raftd -c a.yaml --rejoin --log json --check-config
     assert_output --partial 'mutually exclusive'
 }

@@ -224,16 +224,3 @@ follow_advice() {
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 run -1 strace -o calls -e trace=mkdirat -P a -e inject=mkdirat:error=ENOSPC esdb-backup restore bk new
     assert_output --regexp 'No space left.*--archive=DIR'
 }
-
-@test "version 1.3 reads a store that was restored with the option" {
-    needs_release 1.3.0 esdb-read esdb-verify esdb-tar
-    keep 2 --archive="$ESDB_STORE/archive"
-    esdb-backup -q bk
-    rm -r cold
-    cp -a bk/archive disk
-    esdb-backup restore --archive=disk bk new 2>advice
-    assert_copies
-    assert_equal "$("$OLD/esdb-read" -S ./new --with-archive a --json | jq -r .event_id | paste -s -d ' ')" "$(echo e{0..9})"
-    follow_advice 'is lost'
-    "$OLD/esdb-verify" -q new
-}

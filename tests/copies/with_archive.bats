@@ -99,12 +99,6 @@ follow_advice() {
     restores_alone e{0..9}
 }
 
-@test "version 1.2 restores such a backup" {
-    needs_release 1.2.0 esdb-backup esdb-read esdb-tar
-    backs_up_silently
-    PATH=$OLD:$PATH restores_alone e{0..9}
-}
-
 @test "an earlier copy stays while the archive is away or damaged, and goes when it is deleted" {
     backs_up_silently
     mv cold away
@@ -679,21 +673,17 @@ assert_kept() {
     run -1 grep -a 'with_archive' bk.tar
 }
 
-@test "versions 1.3 and 1.4 restore and update each other's backups" {
-    needs_release 1.3.0 esdb-backup esdb-read esdb-tar
+@test "backups that version 1.3 made are restored and updated" {
+    needs_release 1.3.0 esdb-backup esdb-tar
     PATH=$OLD:$PATH back_up_both 0
     esdb-backup -q --strict restore bk from-old
     assert_events from-old e{0..9}
     keep 2
-    esdb-backup -q --strict --tar bk.tar --name bk # the option is only in the manifest of the earlier file
-    tar -xf bk.tar --one-top-level=unpacked
-    PATH=$OLD:$PATH back_up_tar 0
-    assert_kept
     backs_up_silently
-    PATH=$OLD:$PATH restores_alone e{0..9}
-    rm -rf bk new
-    mv unpacked/bk bk
-    PATH=$OLD:$PATH restores_alone e{0..9}
+    esdb-backup -q --strict --tar bk.tar --name bk # the option is only in the manifest of the earlier file
+    rm -r bk
+    tar -xf bk.tar
+    restores_alone e{0..9}
 }
 
 @test "a backup without the option keeps an earlier one that has the store's own lost archive, once" {

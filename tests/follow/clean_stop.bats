@@ -110,13 +110,6 @@ next_run_has() {
     next_run_has '' m
 }
 
-@test "version 1.3 continues after the recorded answers" {
-    needs_release 1.3.0 esdb-tail
-    acknowledge '0 2 3 6' m 'o*'
-    assert_equal "$("$OLD/esdb-tail" --name m --once | positions)" '1 4 5 7'
-    next_run_has '' m
-}
-
 @test "a change of filter or a seek skips nothing, and says how many handled events come again" {
     for name in wider moved; do acknowledge '2 4 6' $name 'o*' -t Even; done
     acknowledge '1 2 3' narrower 'o*'

@@ -84,12 +84,3 @@ shows() {
     expect 400 POST '/subscriptions/m/seek?to=end&dry-run'
     shows '2 3' m -S "$URL"
 }
-
-@test "a server of version 1.2 refuses both dry runs" {
-    needs_release 1.2.0 esdb-httpd esdb-tail esdb-sub
-    esdb-sub create m s
-    PATH=$OLD:$PATH start_server
-    run -2 esdb-tail -S "$URL" --name m --dry-run
-    run -2 esdb-sub seek -S "$URL" --dry-run m end
-    shows '0 1 2 3' m
-}

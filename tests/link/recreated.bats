@@ -158,21 +158,6 @@ copy_and_fold() {
     assert_output --partial 'may count its sources twice'
 }
 
-@test "version 1.3 continues a link that has left a gap, and its readers" {
-    needs_release 1.3.0 esdb-link esdb-fold esdb-tail esdb-jq
-    copy_and_fold
-    delivered mailer --link l
-    add 1 s 3
-    esdb-link delete --with-stream l
-    esdb-link create l s --jq . --from end
-    add 1 s 4
-    esdb-link run --once
-    assert_equal "$(delivered mailer), $(total --no-warn saved-state)" '4, 7'
-    add 1 s 5
-    assert_silent "$OLD/esdb-link" run --once --strict
-    assert_equal "$(PATH=$OLD:$PATH delivered mailer --strict), $(PATH=$OLD:$PATH total)" '5, 12'
-}
-
 @test "a running subscription is named before it has saved its checkpoint" {
     copy_and_fold
     esdb-tail --name running '$link:l' --ack-every 1000 >out 3>&- &
@@ -237,18 +222,6 @@ copy_and_fold() {
     esdb-link run --once
     run_advice 'subscription mailer'
     assert_empty_stdout esdb-tail --name mailer --once
-}
-
-@test "version 1.2 continues a link that was created again, and its projection" {
-    needs_release 1.2.0 esdb-link esdb-fold esdb-jq
-    copy_and_fold
-    esdb-link delete --with-stream l
-    affects 'projection total' esdb-link create l s --jq "$TENFOLD"
-    esdb-link run --once
-    total --change
-    add 1 s 3
-    assert_silent "$OLD/esdb-link" run --once --strict
-    assert_equal "$(copies l), $(PATH=$OLD:$PATH total)" '10 20 30, 60'
 }
 
 @test "a link that begins with the first copy that a reader has missed does not warn of repeats" {

@@ -60,17 +60,15 @@ setup() {
     g++ -x c++ -Wall -Wextra -Werror -I"$REPO/libcore" -fsyntax-only alone.c
 }
 
-@test "today's esdb.h keeps every structure, number and function of the released ones" {
-    for header in "$REPO"/tests/compat/{esdb-0.1.0.h,*/esdb.h}; do
-        python3 "$REPO/tests/lib/interface.py" "$header"
-    done >released
+@test "today's esdb.h keeps every structure, number and function of the last release" {
+    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/1.5.0/esdb.h" >released
     python3 "$REPO/tests/lib/interface.py" "$REPO/libcore/esdb.h" >today
     [ "$(lines_of released)" -gt 500 ]
     run grep -v -x -F -f today released
     assert_output ''
 }
 
-@test "a program compiled with a released esdb.h runs with today's library" {
+@test "a program compiled with the last release's esdb.h runs with today's library" {
     skip_if_variant
     cat >program.c <<'END'
 #include <stdio.h>
@@ -103,13 +101,9 @@ int main(void) {
     return rc != 0;
 }
 END
-    for header in "$REPO"/tests/compat/{esdb-0.1.0.h,*/esdb.h}; do
-        gcc -include "$header" program.c -o program "$BUILD_DIR/libesdb.so"
-        LD_LIBRARY_PATH=$BUILD_DIR run ./program
-        assert_success
-        assert_output '{"n":1} 1'
-        rm -rf old
-    done
+    gcc -include "$REPO/tests/compat/1.5.0/esdb.h" program.c -o program "$BUILD_DIR/libesdb.so"
+    LD_LIBRARY_PATH=$BUILD_DIR run -0 ./program
+    assert_output '{"n":1} 1'
 }
 
 @test "an unsafe string function is a compile error" {

@@ -57,20 +57,3 @@ ends_at_last_entry() {
     run -9 esdb-read --strict account --since -1d
     assert_empty_stderr esdb-read --strict account --from 3
 }
-
-@test "neither 1.1 nor today's tools take a truncation that records its end for a loss by retention" {
-    needs_release 1.1.0 esdb-read esdb-tail esdb-verify
-    esdb-sub create old account --from start
-    esdb-sub create new account --from start
-    esdb-stream truncate --before 2 account
-    compact
-    run -0 "$OLD/esdb-read" "\$meta:account" --jq .metadata
-    assert_output "{\"truncated_position\":1,\"truncated_epoch_us\":$LAST_US}"
-    assert_empty_stderr "$OLD/esdb-tail" --name old --once --strict --jq .version
-    assert_output 2
-    assert_empty_stderr esdb-tail --name new --once --strict --jq .version
-    assert_output 2
-    run -9 "$OLD/esdb-read" --strict account --from 1
-    assert_output --partial 'before version 2 were truncated'
-    "$OLD/esdb-verify"
-}

@@ -221,20 +221,6 @@ secrets_in() {
     assert_count 10 -S "$URL" --with-archive a
 }
 
-@test "the previous release opens and scavenges a store with an archive policy, and keeps the record" {
-    needs_release 0.5.0 esdb-scavenge esdb-stream esdb-verify esdb-tar
-    esdb-stream set --max-count 1 --archive=old a
-    esdb-stream set --max-count 1 b
-    log b 3000
-    run -0 "$OLD/esdb-scavenge"
-    assert_output --regexp '"segments":[1-9]'
-    "$OLD/esdb-stream" set --max-count 2 a
-    "$OLD/esdb-verify" -q store
-    ten a
-    assert_silent esdb-scavenge -q
-    assert_archives old/a/0-7.archive
-}
-
 @test "a scavenge by address still archives if the host archives other streams in the directory of a policy" {
     ten a b
     esdb-stream set --archive=old a

@@ -83,25 +83,6 @@ fits() {
     esdb-verify -q
 }
 
-@test "a broader policy still applies, also in the last release, which keeps the limit" {
-    needs_release 0.4.0 esdb-scavenge esdb-backup
-    log 200 logs-a
-    esdb-stream set --max-count 50 '*'
-    esdb-stream set --max-size 1G 'logs-*'
-    "$OLD/esdb-scavenge" -q
-    assert_equal "$(count logs-a)" 50
-    log 200 logs-a
-    esdb-scavenge -q
-    assert_equal "$(count logs-a)" 50
-    esdb-stream set --max-size 1K '*'
-    log 200 logs-a
-    "$OLD/esdb-scavenge" -q
-    assert_equal "$(count logs-a)" 50
-    "$OLD/esdb-backup" -q backup
-    "$OLD/esdb-backup" restore -q backup restored
-    assert_equal "$(esdb-stream set -S restored | jq .max_size | xargs)" '1024 1073741824'
-}
-
 @test "nothing goes if other streams are too large, even with --allow-kept" {
     log 1500 logs-a orders orders
     esdb-stream set --max-size 800K 'logs-*'

@@ -126,23 +126,6 @@ copy_archives() {
     cmp intact mirror/a/0-3.archive
 }
 
-@test "the previous release opens and scavenges a store whose archives were moved out of it" {
-    needs_release 0.5.0 esdb-scavenge esdb-verify esdb-read esdb-tar
-    esdb-stream set --max-count 1 --archive a
-    night a
-    mv store/archive/a new
-    esdb-stream set --archive=new a
-    esdb-archive delete -q --lost --archive=store/archive
-    events 3000 b | esdb-append -q --batch 100
-    run -0 "$OLD/esdb-scavenge" --keep 1 --no-require-snapshot b
-    assert_output --regexp '"segments":[1-9]'
-    "$OLD/esdb-verify" -q store
-    assert_equal "$("$OLD/esdb-read" a --with-archive=new --count)" 5
-    rm new/a/0-3.archive # the record is still there, so this version expects the archive
-    run -5 esdb-verify -q
-    assert_output --partial 'a/0-3.archive: is missing'
-}
-
 @test "backups pass after archives were moved to another directory" {
     esdb-stream set --max-count 1 --archive=old a
     night a

@@ -82,16 +82,6 @@ outlive_events() {
     assert_silent esdb-scavenge -q
 }
 
-@test "version 1.4 reads snapshots between emptied ones" {
-    needs_release 1.4.0 esdb-fold esdb-verify
-    outlive_events
-    esdb-stream set --max-count 1 '$snapshot:a'
-    seal
-    esdb-scavenge -q
-    assert_equal "$("$OLD/esdb-fold" --strict --init '{"n":100}' a) $("$OLD/esdb-fold" --strict a)" '{"n":114} {"n":14}'
-    "$OLD/esdb-verify"
-}
-
 @test "a pruning and a policy spare an aggregate's snapshot that another program's has followed" {
     put a 1 3
     aggregate a

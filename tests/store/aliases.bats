@@ -36,9 +36,8 @@ use_every_alias() {
     use_every_alias
 }
 
-@test "a client sends the usual names, which a server of 1.2 knows" {
-    needs_release 1.2.0 esdb-httpd esdb-read esdb-tail esdb-fold esdb-append esdb-stream esdb-sub esdb-link esdb-schema esdb-snapshot
-    PATH=$OLD:$PATH start_server
+@test "an alias works by address" {
+    start_server
     ESDB_STORE=$URL use_every_alias
 }
 

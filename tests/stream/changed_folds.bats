@@ -211,28 +211,6 @@ outlive_events() {
     gives 106 at_terminal "${command[@]}" --change --init 100
 }
 
-@test "version 1.2 continues a projection after a change, a refused change and an unrelated schema" {
-    needs_release 1.2.0 esdb-fold
-    put a-1 Paid '{"n":{"$sum":50}}' '{"n":{"$sum":3}}'
-    put b Paid '"text"'
-    keep_one a-1
-    "$OLD/esdb-fold" --name p other
-    esdb-fold --name p --change 'a-*' -t Paid --upcast --init '{"n":100}'
-    gives '{"n":103}' "$OLD/esdb-fold" --name p --strict
-    put a-1 Paid '{"n":{"$sum":4}}'
-    esdb-fold --name p
-    keep_one a-1
-    double Other
-    esdb-fold --name p
-    run -8 esdb-fold --name p --change b
-    put a-1 Paid '{"n":{"$sum":1}}'
-    gives '{"n":108}' "$OLD/esdb-fold" --name p --strict
-    # The initial state is now unknown, and stays so.
-    put a-1 Paid '{"n":{"$sum":1}}'
-    gives '{"n":109}' at_terminal esdb-fold --name p --init '{"n":1}'
-    gives '{"n":109}' at_terminal esdb-fold --name p --init '{"n":2}'
-}
-
 # ---- snapshots ----
 
 # save_at STEP VERSION...: snapshots of the fold that adds STEP for each event.

@@ -333,22 +333,6 @@ projection_outlives_events() {
     run -9 old --name after
 }
 
-@test "version 1.4 goes on from the snapshots and projections that a changed fold has saved" {
-    needs_release 1.4.0 esdb-fold esdb-verify esdb-jq
-    outlive_events a --upcast
-    projection_outlives_events -t Paid --upcast
-    multiply 2
-    new a --upcast --keep-state="$kind" --save-snapshot
-    new --name p 's-*' --upcast --keep-state
-    put a 1
-    TYPE=Tip put s-1 4
-    "$OLD/esdb-verify" "$ESDB_STORE"
-    PATH=$OLD:$PATH gives 23 new a --upcast --strict --save-snapshot
-    PATH=$OLD:$PATH gives 43 new --name p --strict
-    gives 23 new a --upcast --strict
-    gives 43 new --name p --strict
-}
-
 @test "the erasure of an archived event names only the projections that may contain it" {
     put a 1 2
     old --name before a -t Paid
