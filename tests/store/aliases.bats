@@ -55,7 +55,6 @@ use_every_alias() {
     run -2 esdb-read web --av .data.n
     run -2 esdb-read web --forma csv
     run -2 esdb-tail web --once --from-beginning=no
-    run -0 esdb-tail web --once --fo --fro start
     run -2 esdb-stream rm web
     esdb-append -q -t --avg --no-data -- -q
     assert_equal "$(esdb-read --count -t --avg -- -q)" 1

@@ -101,9 +101,8 @@ outlive_events() {
 
 # ---- schemas ----
 
-@test "a projection outlives schemas that do not change its events, and is saved once after each" {
+@test "a projection outlives schemas that do not change its events, without being saved again" {
     outlive_events -t 'Pa*' --upcast
-    saved=1
     for change in 'double Other' 'esdb-schema register -q Paid --version 1 --description paid' 'esdb-schema enforce Paid' \
         'esdb-schema unregister Other'; do
         $change
@@ -111,7 +110,7 @@ outlive_events() {
         refute_output --partial rebuilt
         gives 7 sum --strict
         gives 7 sum --strict
-        gives $((++saved)) esdb-read '$fold:p' --count
+        gives 1 esdb-read '$fold:p' --count
     done
 }
 
