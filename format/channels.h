@@ -1,11 +1,10 @@
 /* channels.h: the channels on which followers wait, and their part of the head page. FORMAT.md section 7, "Channels".
  *
- * A channel is a hash of a stream or an event type, or of the beginning of one. Versions up to 1.4 neither read nor clear this
- * part. Host byte order.
+ * A channel is a hash of a stream or an event type, or of the beginning of one. Host byte order.
  *
- *   1024  u64  generation  (word)       1048  u32  prefix_lengths        1088  240 x u32  wake: futexes
- *   1032  u64  announced   (word)       1052  u32  shared_wake: futex    2048  240 x u32  wanted
- *   1040  u64  missed_s    (word)                                        3008  240 x u32  shared_wanted
+ *   1024  24 bytes, reserved            1088  240 x u32  wake: futexes
+ *   1048  u32  prefix_lengths           2048  240 x u32  wanted
+ *   1052  u32  shared_wake: futex       3008  240 x u32  shared_wanted
  */
 #ifndef FMT_CHANNELS_H
 #define FMT_CHANNELS_H
@@ -24,9 +23,7 @@
 #define FMT_EVENT_CHANNELS_MAX (1 + 2 * (1 + FMT_CHANNEL_PREFIX_MAX))
 
 struct fmt_channels {
-    _Atomic uint64_t generation;     /*  0 of the head page, in which the next two words count */
-    _Atomic uint64_t announced;      /*  8 newest frame that was made visible by a writer that notifies channels */
-    _Atomic uint64_t missed_s;       /* 16 when it was last found that another writer had done so, since the boot */
+    char reserved[24];               /*  0 version 1.5 reads and writes these bytes */
     _Atomic uint32_t prefix_lengths; /* 24 bit N - 1: somebody has waited for a prefix of N bytes */
     _Atomic uint32_t shared_wake;    /* 28 for all followers with several channels, since a thread waits on one futex */
     char pad[32];

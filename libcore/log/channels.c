@@ -10,8 +10,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/mapped_bits.h"
 
-#define READ_MAX (256u << 10)   /* a larger commit wakes everybody, which costs little compared with reading it */
-#define FALLBACK_S (24u * 3600) /* after a commit of an older writer, so that even a nightly job is late only once */
+#define READ_MAX (256u << 10) /* a larger commit wakes everybody, which costs little compared with reading it */
 
 static struct fmt_channels *page_of(const esdb *db) {
     return (struct fmt_channels *)(void *)((char *)db->head + FMT_CHANNELS_OFFSET);
@@ -19,37 +18,6 @@ static struct fmt_channels *page_of(const esdb *db) {
 
 static uint32_t bit_of(uint16_t channel) {
     return 1u << channel % 32u;
-}
-
-/* ---- whether all writers notify ---- */
-
-/* Older versions rebuild the head page without clearing this word, so it counts only in its generation. */
-static bool get_announced(const esdb *db, uint64_t *index) {
-    const struct fmt_channels *page = page_of(db);
-    uint64_t generation;
-    return es_word_get(&page->generation, &generation) && generation == es_head_generation(db) &&
-           es_word_get(&page->announced, index);
-}
-
-void es_channels_announce(esdb *db, uint64_t index) {
-    assert(db->holds_append || db->holds_sync);
-    struct fmt_channels *page = page_of(db);
-    uint64_t announced;
-    if (!get_announced(db, &announced))
-        page->missed_s = 0;
-    else if (announced < es_head_committed(db))
-        es_word_set(&page->missed_s, es_boottime_ms() / 1000);
-    es_word_set(&page->announced, index);
-    es_word_set(&page->generation, es_head_generation(db));
-}
-
-/* Reads the words in the opposite order to that in which they are written. */
-static bool do_all_writers_notify(const esdb *db) {
-    const uint64_t committed = es_head_committed(db);
-    uint64_t announced, missed_s;
-    if (!get_announced(db, &announced) || announced < committed)
-        return false;
-    return !es_word_get(&page_of(db)->missed_s, &missed_s) || es_boottime_ms() / 1000 >= missed_s + FALLBACK_S;
 }
 
 /* ---- followers ---- */
@@ -84,8 +52,7 @@ struct es_wakeup es_wakeup_by_any_commit(const esdb *db) {
 void es_channels_listen(esdb *db, const struct es_interest *interest, struct es_wakeup *wakeup) {
     assert(wakeup->futex == &db->head->wake);
     struct es_wakeup narrow;
-    if (interest->count == 0 || !es_writable(db) || !do_all_writers_notify(db) ||
-        !listen_on_channels(page_of(db), interest, &narrow))
+    if (interest->count == 0 || !es_writable(db) || !listen_on_channels(page_of(db), interest, &narrow))
         return;
     if (*wakeup->futex == wakeup->value && es_head_committed(db) == wakeup->committed)
         *wakeup = narrow;

@@ -1,7 +1,7 @@
 /* channels.h: wakes only the followers that a commit may concern (format/channels.h has the layout).
  *
  * A channel decides when a follower reads, never what it reads, and every follower reads at least once a second. So words that are
- * damaged, and a writer that is older or dies before it notifies, can delay an event but cannot lose it.
+ * damaged, and a writer that dies before it notifies, can delay an event but cannot lose it.
  *
  *   follower: reads its futex,  sets its bits in `wanted`,  checks for new commits,  sleeps unless the futex has changed
  *   writer:   makes frames visible,  clears their bits in `wanted`,  and for those that were set, changes the futex and wakes
@@ -34,10 +34,6 @@ struct es_wakeup es_wakeup_by_any_commit(const esdb *db);
 /* Call just before sleeping, with the same head page: limits such a wake-up to the commits of an interest. Leaves it alone if
  * channels cannot be used, or if it is due already. */
 void es_channels_listen(esdb *db, const struct es_interest *interest, struct es_wakeup *wakeup);
-
-/* Tells followers that the caller will notify channels of the frames up to `index`. Call it just before making those visible,
- * with the lock that this needs. */
-void es_channels_announce(esdb *db, uint64_t index);
 
 /* Call when the frames between these offsets of the active segment have become visible. Needs no lock. */
 void es_channels_notify(esdb *db, uint64_t from, uint64_t to);

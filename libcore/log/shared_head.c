@@ -284,14 +284,11 @@ void es_publish_appended(esdb *db, const struct fmt_mark *m) {
 
 void es_publish_synced(esdb *db, const struct fmt_mark *m) {
     assert(db->holds_sync);
-    if (!db->settings.replicated)
-        es_channels_announce(db, m->index);
     publish(db->head->synced_mark, &db->head->synced, m);
 }
 
 void es_publish_committed(esdb *db, const struct fmt_mark *m) {
     assert(db->holds_append);
-    es_channels_announce(db, m->index);
     publish(db->head->committed_mark, &db->head->committed, m);
 }
 

@@ -180,51 +180,41 @@ sleeps_until_its_event() {
     wait_for 60 has_lines listening 1
 }
 
-@test "a follower of 1.4 is woken by every commit, as before" {
-    needs_release 1.4.0 esdb-tail
-    start new esdb-tail order-1 --from start
-    start old "$OLD/esdb-tail" order-1 --from start
-    add order-1
-    wait_for 60 has_lines old 1
-    wait_for 60 is_quiet "${followers[-1]}"
-    before=$(sleeps_of "${followers[-1]}")
-    for _ in {1..20}; do
-        add order-1
-        wait_for 60 is_quiet "${followers[-1]}"
-    done
-    assert [ $(($(sleeps_of "${followers[-1]}") - before)) -ge 20 ]
-    wait_for 60 has_lines new 21
-    cmp old new
-}
-
-@test "after a commit of 1.4, followers wake for every commit, whoever writes" {
-    needs_release 1.4.0 esdb-append
+@test "a writer of 1.5 wakes a follower for its events, and for no others" {
+    needs_release 1.5.0 esdb-append
+    add_as_released() {
+        PATH=$OLD:$PATH add "$@"
+    }
     start out esdb-tail order-1
-    wait_for 60 is_any_listening
-    "$OLD/esdb-append" -q -t Placed --no-data order-1
+    sleeps_through add_as_released other
+    wakes_for add_as_released order-1
     wait_for 60 has_lines out 1
-    add order-1 # clears the bit that is left over
+    wakes_for add order-1
     wait_for 60 has_lines out 2
+    sleeps_through add other
+    wakes_for add_as_released order-1
+    wait_for 60 has_lines out 3
+}
+
+@test "a follower of 1.5 is woken on its channel, and from then on by every commit" {
+    needs_release 1.5.0 esdb-init esdb-append esdb-tail
+    export ESDB_STORE=$PWD/released
+    "$OLD/esdb-init" "$ESDB_STORE"
+    PATH=$OLD:$PATH add other
+    start out "$OLD/esdb-tail" order-1
+    wakes_for add order-1
+    wait_for 60 has_lines out 1
     wait_for 60 is_quiet "${followers[-1]}"
     run ! is_any_listening
     before=$(sleeps_of "${followers[-1]}")
-    for _ in {1..20}; do
-        "$OLD/esdb-append" -q -t Other --no-data other
-        wait_for 60 is_quiet "${followers[-1]}"
+    for _ in {1..10}; do
+        for tools in "$OLD:$PATH" "$PATH"; do
+            PATH=$tools add order-1
+            wait_for 60 is_quiet "${followers[-1]}"
+        done
     done
     assert [ $(($(sleeps_of "${followers[-1]}") - before)) -ge 20 ]
-}
-
-@test "after 1.4 has rebuilt the head page, channels are used again only when a newer writer has committed" {
-    needs_release 1.4.0 esdb-append esdb-read
-    flip "$ESDB_STORE/head" 64
-    "$OLD/esdb-read" other >/dev/null
-    start out esdb-tail other --from start
-    wait_for 60 has_lines out 1
-    wait_for 60 is_quiet "${followers[-1]}"
-    run ! is_any_listening
-    add unrelated
-    sleeps_through add unrelated
+    wait_for 60 has_lines out 21
 }
 
 @test "on a full btrfs a follower cannot listen, and goes on" {

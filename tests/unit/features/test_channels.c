@@ -162,24 +162,6 @@ static void a_range_with_an_end_wakes_for_every_commit(void **state) {
     test_store_close(&s);
 }
 
-static void the_words_count_only_in_their_generation(void **state) {
-    (void)state;
-    struct test_store s;
-    test_store_open(&s, TEST_SMALL_SEGMENT);
-    test_append(&s, "other", "1");
-    struct follower f = follow_stream(&s, "a");
-    catch_up(&f);
-    assert_true(is_on_channel(&f));
-    es_word_set(&s.db->head->generation, es_head_generation(s.db) ^ 2); /* as after a rebuild by version 1.4 */
-    catch_up(&f);
-    assert_false(is_on_channel(&f));
-    test_append(&s, "other", "1");
-    catch_up(&f);
-    assert_true(is_on_channel(&f));
-    stop(&f);
-    test_store_close(&s);
-}
-
 static void damaged_words_lose_no_wake_up(void **state) {
     (void)state;
     struct test_store s;
@@ -217,7 +199,6 @@ int main(void) {
         cmocka_unit_test(a_commit_just_before_the_follower_listens_wakes_it),
         cmocka_unit_test(a_commit_that_is_too_large_to_read_wakes_everybody),
         cmocka_unit_test(a_range_with_an_end_wakes_for_every_commit),
-        cmocka_unit_test(the_words_count_only_in_their_generation),
         cmocka_unit_test(damaged_words_lose_no_wake_up),
         cmocka_unit_test(unknown_system_events_wake_everybody),
     };
