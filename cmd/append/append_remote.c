@@ -5,7 +5,7 @@
  * input: without --idempotent, such a batch is not repeated.
  *
  * Each request has the bookmark of the last batch that was acknowledged, so that an import does not continue in a store that has
- * lost it. Servers of earlier releases take the position and time of its last event instead.
+ * lost it.
  *
  * With several addresses, a node without its daemon or its leader refuses a batch at once. If it loses them later, the server stops
  * waiting, but only for a batch that can be repeated, and only once: a large frame can make any daemon seem silent. */
@@ -26,10 +26,8 @@
 static struct cmd_connection connection;
 static uint64_t wait_ms;
 static bool checks;
-static uint64_t last_position, last_epoch_us; /* of the last receipt; epoch 0: none */
-static char bookmark[ESDB_BOOKMARK_SIZE];     /* likewise; "": the server gave none, or takes none */
-static bool is_earlier_release;               /* the server in use refuses the parameters at-once and abandon */
-static bool is_answered; /* the result of the last batch is that of the store, not of the way there */
+static char bookmark[ESDB_BOOKMARK_SIZE]; /* after the last batch that was acknowledged; "": none */
+static bool is_answered;                  /* the result of the last batch is that of the store, not of the way there */
 
 void cmd_remote_store_open(uint64_t timeout_ms, bool checks_all) {
     wait_ms = timeout_ms;
@@ -71,12 +69,8 @@ static int pass_error(int rc, const struct esdb_error *why, struct esdb_error *e
 
 /* ---- appending ---- */
 
-static bool is_impatient(void) {
-    return cmd_address_count() > 1 && !is_earlier_release;
-}
-
-static int request_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct esdb_receipt *out,
-                         struct esdb_error *err) {
+static int send_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct esdb_receipt *out,
+                      struct esdb_error *err) {
     struct es_buffer target = {0};
     struct es_buffer wire = {0};
     struct sv_packet p;
@@ -84,12 +78,10 @@ static int request_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct
 
     is_answered = false;
     es_buffer_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
-    if (is_impatient())
+    if (cmd_address_count() > 1)
         es_buffer_printf(&target, "&at-once=1&abandon=%d", may_abandon);
     if (bookmark[0])
         cmd_target_add(&target, "bookmark", fmt_text(bookmark));
-    else if (last_epoch_us != 0)
-        es_buffer_printf(&target, "&after=%" PRIu64 "&after-time=%" PRIu64, last_position, last_epoch_us);
     cmd_target_add(&target, "address", fmt_text(cmd_address()->text));
     if (es_remote_request(b, flags, (uint32_t)wait_ms, &wire) != 0)
         rc = cmd_remote_fail(err, -ENOMEM, "out of memory");
@@ -106,29 +98,9 @@ static int request_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct
     return cmd_remote_incomplete(err);
 }
 
-/* An earlier release refuses the parameters that it does not know. */
-static int send_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct esdb_receipt *out,
-                      struct esdb_error *err) {
-    for (;;) {
-        int rc = request_batch(b, flags, may_abandon, out, err);
-
-        if (may_pass(rc))
-            is_earlier_release = false; /* the next server may be another */
-        if (rc != ESDB_EUSAGE || is_answered || !(is_impatient() || bookmark[0]))
-            return rc;
-        if (is_impatient())
-            is_earlier_release = true;
-        else
-            bookmark[0] = '\0';
-    }
-}
-
-static void remember(const struct esdb_receipt *receipt) {
+static void remember_bookmark(void) {
     struct sv_packet p;
 
-    cmd_address_note_use();
-    last_position = receipt->last_position;
-    last_epoch_us = receipt->epoch_us;
     bookmark[0] = '\0';
     for (struct esdb_text rest = sv_packets_rest(&connection.body); sv_packet_take(&rest, &p);)
         if (p.type == BATCH_BOOKMARK && p.text.len < sizeof bookmark)
@@ -142,7 +114,7 @@ static void pass_on_warning(void) {
     for (struct esdb_text rest = sv_packets_rest(&connection.body); !has_warned && sv_packet_take(&rest, &p);)
         if (p.type == BATCH_WARNING) {
             has_warned = true;
-            fmt_text_skip(&p.text, "warning: "); /* clients of earlier releases print the text as it is */
+            fmt_text_skip(&p.text, "warning: "); /* es_warn() adds that again */
             es_warn(ES_WARN_CLOCK, "%.*s (%s)", (int)p.text.len, p.text.at, cmd_address()->text);
         }
 }
@@ -190,7 +162,8 @@ static int append(esdb_batch *b, unsigned flags, struct esdb_receipt *out, struc
     if (rc != 0 && connection.is_too_large)
         explain_too_large(&why, b);
     if (rc == 0 && out->count > 0) {
-        remember(out);
+        cmd_address_note_use();
+        remember_bookmark();
         pass_on_warning();
     }
     if (rc == 0 && !by_id)

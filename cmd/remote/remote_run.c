@@ -23,7 +23,6 @@
 #define SEND_MS 15000
 #define PIECE_SIZE (64u << 10) /* of a pipe */
 #define SEND_TRIES 256         /* a load balancer that chooses among 20 servers at random all but never needs more */
-#define SEND_TRIES_404 8       /* servers of earlier releases give the same answer if the run has ended */
 #define NAP_MS 2
 #define SLICE_MS 1000
 
@@ -38,7 +37,6 @@ static struct {
     size_t len, len_before_run;
 } shown;
 
-/* These are variables, since a server of an earlier release ignores those, and would refuse an option. */
 static void describe_warnings(struct es_buffer *b) {
     struct es_buffer names = {0};
 
@@ -142,11 +140,9 @@ void cmd_run_release(struct cmd_run *r) {
 static int reach(struct cmd_run *r, const char *target, struct esdb_text body) {
     uint64_t end_ms = es_monotonic_ms() + CMD_RETRY_MS;
 
-    for (unsigned tries = 1, not_found = 0;; tries++) {
+    for (unsigned tries = 1;; tries++) {
         int rc = cmd_request(&r->up, target, body, SEND_MS, &r->err);
 
-        if (rc == ESDB_ENOTFOUND && r->up.status == 404 && ++not_found < SEND_TRIES_404)
-            continue;
         if (rc == 0)
             r->misses = 0;
         if (rc != ESDB_EUNAVAILABLE || r->up.status != RUN_STATUS_ELSEWHERE)
@@ -364,13 +360,12 @@ static int run_once(struct cmd_run *r, struct esdb_text input) {
     return rc;
 }
 
-/* A large input follows in pieces, unless the server is of an earlier release and refuses that, or they do not reach it. */
+/* A large input follows in pieces, unless they do not reach the server. */
 static int run_with_input(struct cmd_run *r, struct esdb_text input) {
     r->input_size = input.len > CMD_BODY_BYTES ? input.len : 0;
     int rc = run_once(r, input);
-    bool is_refused = rc == ESDB_EUSAGE && r->down.status == 400, is_missed = rc == ESDB_EUNAVAILABLE && r->misses > 0;
 
-    if (r->input_size == 0 || !(is_refused || is_missed))
+    if (r->input_size == 0 || rc != ESDB_EUNAVAILABLE || r->misses == 0)
         return rc;
     r->input_size = 0;
     return run_once(r, input);

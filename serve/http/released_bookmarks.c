@@ -1,9 +1,6 @@
 /* released_bookmarks.c: see released_bookmarks.h. */
 #include "serve/http/released_bookmarks.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/number.h"
@@ -116,28 +113,4 @@ int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uin
     if (rc == 0 && found == 0)
         rc = time_of_removed(db, stream, version - 1, &found, err);
     return rc == 0 && found != 0 && found != epoch_us ? ESDB_EHISTORY : rc;
-}
-
-int sv_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err) {
-    uint64_t end;
-    int rc = esdb_end_position(db, &end, err);
-
-    if (rc != 0)
-        return rc;
-    if (end <= position) /* a node of a cluster may not have it yet */
-        return esdb_bookmark_check(db, &(struct esdb_bookmark){.position = position + 1}, err);
-    return check_none_later(db, position + 1, epoch_us, err);
-}
-
-bool sv_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
-                         const struct esdb_stream_info *meta, const char *query, const char *type) {
-    uint64_t numbers[] = {info->first_version, info->count, meta->last_position, meta->last_epoch_us};
-    uint64_t hash = sv_hash(HTTP_HASH_START, numbers, sizeof numbers);
-    char tag[80];
-
-    hash = sv_hash(hash, query, strlen(query));
-    hash = sv_hash(hash, type, strlen(type));
-    snprintf(tag, sizeof tag, "\"%" PRIu64 "-%08" PRIx32 "-%" PRIx64 ".%" PRIx64 "\"", info->last_version,
-             store_part(db), info->last_epoch_us, hash);
-    return sv_has_tag(list, tag);
 }

@@ -3,7 +3,6 @@
  *   id of a server-sent event   POSITION-STORE-TIME                  of the event before the position
  *   entity tag                  "VERSION-STORE-TIME[.REPRESENTATION]"
  *   offset of /ds               VERSION_TIME                         of the event before the version
- *   batch by address            after=POSITION&after-time=TIME
  *
  * That fails when the clock is behind, since all new events then get the same time. None of them is handed out any more.
  * The checks return 0, ESDB_EHISTORY without a message, or an error of the store. */
@@ -23,11 +22,5 @@ const char *sv_parse_released(const char *text, struct http_released *out);
 int sv_check_released_id(esdb *db, uint64_t position, const struct http_released *m, struct esdb_error *err);
 int sv_check_released_tag(esdb *db, const char *stream, uint64_t version, const struct http_released *m);
 int sv_check_released_offset(esdb *db, const char *stream, uint64_t version, uint64_t epoch_us, struct esdb_error *err);
-int sv_check_released_receipt(esdb *db, uint64_t position, uint64_t epoch_us, struct esdb_error *err);
-
-/* Returns whether an If-None-Match has the tag that a read with this query string and media type would have got. `meta`
- * describes the stream's deletions. */
-bool sv_has_released_tag(esdb *db, const char *list, const struct esdb_stream_info *info,
-                         const struct esdb_stream_info *meta, const char *query, const char *type);
 
 #endif

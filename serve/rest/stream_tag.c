@@ -53,7 +53,6 @@ static void forbid_caching(struct http_request *r) {
 }
 
 bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) {
-    const char *known = sv_header(r, "If-None-Match");
     const uint64_t numbers[] = {info->first_version, info->count};
     struct esdb_stream_info meta = {0};
     char name[FMT_NAME_ROOM];
@@ -67,7 +66,7 @@ bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) 
     is_known = set_headers(r, info->last_version, changed + 1, sv_hash(HTTP_HASH_START, numbers, sizeof numbers));
     if (can_change(r) || r->audience.is_strict) /* a doubt shows only when the events are read */
         forbid_caching(r);
-    else if (is_known || (known && sv_has_released_tag(r->db, known, info, &meta, query_of(r), r->type)))
+    else if (is_known)
         r->status = 304;
     return true;
 }

@@ -57,27 +57,23 @@ static void answer(struct http_request *r) {
     es_buffer_release(&wire);
 }
 
-static bool check_event(struct http_request *r, int rc, uint64_t position) {
+/* Checks that the store has the last event that was acknowledged to the client. */
+static bool check_history(struct http_request *r) {
+    const char *text = sv_parameter(r, "bookmark");
+    struct esdb_bookmark b;
+    int rc;
+
+    if (!text)
+        return true;
+    if (!sv_ok(r, esdb_bookmark_parse(fmt_text(text), &b, sv_error())))
+        return false;
+    rc = esdb_bookmark_check(r->db, &b, sv_error());
     if (rc != ESDB_EHISTORY)
         return sv_ok(r, rc);
     return sv_problem(r, 409, esdb_exit_status(rc),
                       "the event that was written at position %" PRIu64
                       " is missing; the store may have been restored from an older copy",
-                      position);
-}
-
-/* Checks that the store has the last event that was acknowledged to the client. */
-static bool check_history(struct http_request *r) {
-    const char *text = sv_parameter(r, "bookmark");
-    uint64_t position = 0, epoch_us = 0;
-    struct esdb_bookmark b;
-
-    if (!sv_number(r, "after", 0, INT64_MAX, &position) || !sv_number(r, "after-time", 1, INT64_MAX, &epoch_us))
-        return false;
-    if (epoch_us != 0 && !check_event(r, sv_check_released_receipt(r->db, position, epoch_us, sv_error()), position))
-        return false;
-    return !text || (sv_ok(r, esdb_bookmark_parse(fmt_text(text), &b, sv_error())) &&
-                     check_event(r, esdb_bookmark_check(r->db, &b, sv_error()), b.position > 0 ? b.position - 1 : 0));
+                      b.position > 0 ? b.position - 1 : 0);
 }
 
 /* The conditions are added again, one by one, because decoding has not examined them. */
@@ -169,8 +165,6 @@ static const struct es_option appending[] = {
     {0, "abandon", NULL, "if it loses them later, report an unknown outcome without waiting", .flags = ES_REST},
     {0, "bookmark", "BOOKMARK",
      "after the last batch that was acknowledged to the client; 409 if the store has lost it", .flags = ES_REST},
-    {0, "after", "POSITION", "instead, from earlier releases: of that batch's last event", .flags = ES_REST},
-    {0, "after-time", "N", "its epoch_us", .flags = ES_REST},
     {0},
 };
 static const struct es_option finding[] = {

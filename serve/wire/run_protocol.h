@@ -72,7 +72,7 @@ enum sv_run_response {
 #define RUN_ID_SIZE 33
 #define RUN_CONTROL_FD 3
 
-/* POST /tools/input. Earlier releases answer 404 instead of both statuses. */
+/* POST /tools/input. */
 #define RUN_INPUT_PIECE (256u << 10) /* the most that a request has for standard input */
 #define RUN_STATUS_ENDED 410
 #define RUN_STATUS_ELSEWHERE 421
@@ -83,8 +83,8 @@ enum sv_run_response {
 /* The response to POST /tools/esdb-append/batch. */
 enum sv_batch_response {
     BATCH_INVALID = 'i',  /* a record for each event that fails its schema: index, reason */
-    BATCH_BOOKMARK = 'b', /* after the batch, as text; earlier releases send none */
-    BATCH_WARNING = 'w',  /* the store's time is far ahead of the server's clock, as text; likewise */
+    BATCH_BOOKMARK = 'b', /* after the batch, as text */
+    BATCH_WARNING = 'w',  /* the store's time is far ahead of the server's clock, as text */
     BATCH_ANSWER = 'a',   /* as in append_wire.h */
 };
 

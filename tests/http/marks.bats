@@ -234,14 +234,6 @@ released() {
     refute esdb-stream exists s
 }
 
-@test "0.2.0: its ETag still saves a read" {
-    released
-    start_server
-    expect 304 GET /streams/order-1 -H "If-None-Match: $(<marks/etag)"
-    events 1 order-1 | esdb-append -q
-    expect 200 GET /streams/order-1 -H "If-None-Match: $(<marks/etag)"
-}
-
 @test "0.2.0: its ETag and offset are refused by another history, also after retention" {
     released
     rm -r store
