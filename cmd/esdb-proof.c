@@ -37,8 +37,7 @@ static const struct cmd_tool tool = {
                 "esdb-proof prove pos:0 >first.tlog-proof\n"
                 "esdb-proof check --signer \"$did\" first.tlog-proof",
     .notes =
-        "start turns proofs on permanently; esdb 0.2 then refuses the store. Give signed checkpoints to somebody "
-        "else:\n"
+        "start turns proofs on permanently. Give signed checkpoints to somebody else:\n"
         "they protect the history only from those who cannot replace them. verify exits 5 if anything before them was\n"
         "changed, and lists recorded removals, such as erasures. check needs no store, and prints what is proven.\n"
         "--signer also takes a file of public keys, and a CHECKPOINT file of verify may hold several.",

@@ -41,7 +41,6 @@ spec:
   # The first pod cannot become ready without the others.
   podManagementPolicy: Parallel
   # A rolling update would stop a pod while another is unready. Evict the pods instead, which obeys the budget below.
-  # If this is refused for a cluster of esdb 1.0, follow "Upgrading from the manifest of 1.0" in the guide.
   updateStrategy: {type: OnDelete}
   selector:
     matchLabels:
