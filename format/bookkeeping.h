@@ -1,5 +1,5 @@
 /* bookkeeping.h: finds the events of a frame that account for its other events (FMT_PART_OF_FRAME), even among damaged
- * bytes. FMT_FRAME_WHOLE says that there are some where they are unreadable, but older writers do not set it. */
+ * bytes. FMT_FRAME_WHOLE says that there are some where they are unreadable, but older writers did not set it. */
 #ifndef FMT_BOOKKEEPING_H
 #define FMT_BOOKKEEPING_H
 

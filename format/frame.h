@@ -45,7 +45,7 @@ enum { FMT_FRAME_HOLE_WITH_ENTRIES = 130, FMT_FRAME_THINNED_WITH_ENTRIES = 131 }
 #define FMT_HOLE_ENTRIES_MAX (1u << 20) /* bytes of entries at which a writer begins another hole */
 #define FMT_FRAME_KIND_REFUSE 128u      /* unknown kinds from here on make the store unreadable */
 #define FMT_FRAME_ROLLS 0x01u           /* the segment ends after this frame */
-#define FMT_FRAME_WHOLE 0x02u    /* it has an event of a stream with FMT_PART_OF_FRAME; older writers do not set it */
+#define FMT_FRAME_WHOLE 0x02u    /* it has an event of a stream with FMT_PART_OF_FRAME; older writers did not set it */
 #define FMT_FRAME_UNFORKED 0x04u /* a hole whose frames all had the incarnation in its header */
 
 struct fmt_frame {

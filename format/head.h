@@ -45,7 +45,7 @@ struct fmt_mark {
     uint64_t check;         /* 56 */
 };
 
-/* Says during which mounting of the file system a generation was made. Versions up to 1.1 neither read nor clear it. */
+/* Says during which mounting of the file system a generation was made. */
 struct fmt_mount_stamp {
     uint64_t mount;      /*  0 identity of that mounting; 0: unknown */
     uint64_t generation; /*  8 */

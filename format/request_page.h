@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #define FMT_REQUESTS_FILE "appends"
-#define FMT_OLD_REQUESTS_FILE "requests" /* of version 0.2, whose combiner knows no expected versions */
+#define FMT_OLD_REQUESTS_FILE "requests" /* left by version 0.2; it may hold events */
 #define FMT_REQUESTS_MAGIC "ESDBREQ2"
 #define FMT_REQUESTS 256u
 #define FMT_REQUEST_ROOM 3968u /* for its body */

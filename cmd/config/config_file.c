@@ -1,6 +1,6 @@
 /* config_file.c: see config_file.h. Each read_ function begins at the first item of a value and ends at its last.
  *
- * Files that only name stores were read leniently by esdb 0.1, and must keep working: a bad path affects only its
+ * Files that only name stores are read leniently, as esdb-config(5) says: a bad path affects only its
  * store, a repeated name replaces the earlier one, and there may be several documents, or just a word. */
 #include "cmd/config/config_file.h"
 

@@ -10,7 +10,7 @@
 #include "cmd/options/store.h"
 
 /* A file that only names stores matters only when a name is looked up. One that cannot be read may have settings that
- * protect events, such as retention.archive and read_only; esdb 0.1 ran without it, so only the server refuses. */
+ * protect events, such as retention.archive and read_only. Only the server refuses to run without it. */
 static void report_error(const struct cmd_config_source *s, bool is_named) {
     const char *error = cmd_config_error(s);
     bool guards =

@@ -17,7 +17,7 @@
 
 #define AGE_ROOM 32
 
-/* Scripts may rely on the columns of earlier versions, so the newer ones appear only in a store that needs them. */
+/* The columns for archives and sizes appear only in a store that needs them. */
 enum first_column { ARCHIVE_COLUMN, SIZE_COLUMN, AGE_COLUMN };
 
 /* All that is set for one pattern. */

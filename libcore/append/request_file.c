@@ -101,8 +101,8 @@ void es_combine_abandon(esdb *db) {
 
 int es_combine_clear(esdb *db, struct esdb_error *err) {
     struct stat st;
-    es_unlinkat(db->dir, FMT_OLD_REQUESTS_FILE); /* processes that have it mapped go on without its name */
-    if (db->settings.replicated)                 /* not used there */
+    es_unlinkat(db->dir, FMT_OLD_REQUESTS_FILE);
+    if (db->settings.replicated) /* not used there */
         es_unlinkat(db->dir, FMT_REQUESTS_FILE);
     if (db->settings.replicated || es_fstatat(db->dir, FMT_REQUESTS_FILE, &st) < 0)
         return 0;

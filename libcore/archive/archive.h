@@ -46,7 +46,7 @@
 #define ES_ARCHIVE_MANIFEST "manifest.json"
 #define ES_ARCHIVE_SIZE (16u << 20)      /* size of lines at which another archive begins; a reader holds whole ones */
 #define ES_ARCHIVE_LINE_MAX (32u << 20)  /* an event of 16 MiB in base64 */
-#define ES_ARCHIVE_SIZE_MAX (288u << 20) /* maximum size of lines when reading; releases before 1.0 write so much */
+#define ES_ARCHIVE_SIZE_MAX (288u << 20) /* maximum size of lines when reading; releases before 1.0 wrote so much */
 #define ES_ARCHIVE_MANIFEST_MAX (1u << 20)
 
 struct esdb_archive {

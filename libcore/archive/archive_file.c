@@ -80,7 +80,7 @@ void es_draft_release(struct es_archive_draft *d) {
     d->hash = NULL;
 }
 
-/* ---- the history, as the members' group: earlier releases refuse a manifest with anything new ---- */
+/* ---- the history, as the members' group ---- */
 
 static void print_group(uint64_t history, char out[ES_TAR_GROUP_MAX]) {
     if (history != 0)

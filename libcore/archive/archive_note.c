@@ -124,7 +124,6 @@ int es_archive_append_move(esdb *db, const char *where, uint64_t since, struct e
     return append_visibly(db, ES_PLACE_MOVED, &data, err);
 }
 
-/* Earlier versions take any record with these members for a deletion, and so do not miss the archives either. */
 int es_archive_append_moved_out(esdb *db, uint64_t stream, uint64_t from, uint64_t to, struct esdb_error *err) {
     struct es_buffer data = {0};
     es_put_object(&data, NULL);

@@ -476,7 +476,7 @@ struct walk {
     char path[FMT_ARCHIVE_KEY_ROOM + 256];
 };
 
-/* Cuts off the hyphen and the random digits at the end of a name. Releases up to 1.0 do not write them. */
+/* Cuts off the hyphen and the random digits at the end of a name. Releases up to 1.0 did not write them. */
 static struct esdb_text without_writer(struct esdb_text name) {
     if (name.len <= WRITER_DIGITS)
         return name;

@@ -45,7 +45,7 @@ struct es_tar_message {
 
 struct es_tar_member {
     char name[ES_TAR_MEMBER_NAME_MAX];
-    char group[ES_TAR_GROUP_MAX]; /* its name; "": none. Earlier releases send zeros here, and ignore it */
+    char group[ES_TAR_GROUP_MAX]; /* its name; "": none */
     uint64_t size;
     uint64_t seconds; /* modification time */
 };

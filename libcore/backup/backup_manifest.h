@@ -18,7 +18,7 @@ struct es_backup_segment {
 
 /* An archive in the backup. */
 struct es_backup_archive {
-    uint64_t key; /* its checksum, because earlier versions refuse long lines */
+    uint64_t key; /* its checksum, which keeps the line short */
     uint64_t size, digest;
     uint64_t identity; /* of the store's file: es_file_identity(), or es_archive_grade_identity() */
 };

@@ -4,7 +4,7 @@
  * A process holds the lock if it has locked the file and the file still has its name. The holder may therefore
  * remove the file before it unlocks. A file that is left is taken over by the next process.
  *
- * Callers lock the directory too, because releases up to 1.0 know only that lock. */
+ * Callers lock the directory too, because that is the only lock where the file cannot be made, as on a full disk. */
 #ifndef ES_FILES_LOCK_FILE_H
 #define ES_FILES_LOCK_FILE_H
 

@@ -345,7 +345,7 @@ static bool lacks_count(const struct named *n) {
 }
 
 /* A run without new events only advances the checkpoint, and what retention removes before it is no loss. But an
- * earlier version of esdb lets consumers move it, too: then there are events before it that the state lacks. */
+ * earlier version of esdb let consumers move it, too: then there are events before it that the state lacks. */
 static int find_start(const struct named *n, uint64_t *out, struct esdb_error *err) {
     struct esdb_query passed = *n->made.query;
     struct esdb_event e;

@@ -1,8 +1,8 @@
 /* shared_head.h: the mapped head page of an open store (format/head.h has its layout).
  *
  * Changes to the page and to the live index are not synced, so both count only while the kernel keeps them in memory: during one
- * boot, and while the file system stays mounted. A stamp names the mount. Some writers cannot tell mounts apart (versions up to 1.1,
- * and processes without /sys/fs). They make pages without a stamp, and go on using a page of another mount. */
+ * boot, and while the file system stays mounted. A stamp names the mount. Processes without /sys/fs cannot tell mounts apart.
+ * They make pages without a stamp, and go on using a page of another mount. */
 #ifndef ES_LOG_SHARED_HEAD_H
 #define ES_LOG_SHARED_HEAD_H
 

@@ -166,6 +166,6 @@ int esdb_create_from_log(const char *path, const struct esdb_settings *settings,
     esdb_close(db);
     struct esdb_error why = {0};
     if (rc == 0 && add_features_of_events(path, &why) < 0) /* a damaged log needs its store.yaml to be repaired */
-        es_warn(ES_WARN_UNNAMED, "store.yaml may lack features that keep older versions of esdb out: %s", why.text);
+        es_warn(ES_WARN_UNNAMED, "store.yaml may lack features that the log requires: %s", why.text);
     return rc;
 }

@@ -15,8 +15,8 @@ const char *es_park_mode_name(enum es_park_mode mode);
 
 enum es_park_mode es_sub_park_mode(const esdb_subscription *s);
 
-/* Repeats the newest state with the new mode in its record. That disturbs no holder, and is nothing new to earlier versions. `s`
- * is the handle of the whole. */
+/* Repeats the newest state with the new mode in its record. That disturbs no holder.
+ * `s` is the handle of the whole. */
 int es_sub_save_park_mode(esdb_subscription *s, enum es_park_mode mode, struct esdb_error *err);
 
 #endif

@@ -125,7 +125,7 @@ static bool find_kind(struct esdb_text type, enum es_sub_kind *out) {
     return false;
 }
 
-/* Earlier versions do not write the member. To them, no removal was a loss for a subscription at position 0. */
+/* Earlier versions did not write the member. To them, no removal was a loss for a subscription at position 0. */
 static uint64_t find_checked(const struct esdb_event *e) {
     uint64_t checked, position;
     if (es_json_number(e->data, "checked", &checked))

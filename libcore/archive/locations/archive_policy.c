@@ -1,5 +1,5 @@
 /* archive_policy.c: an archive policy is stored beside the limits of its pattern, in "$meta:$policy:PATTERN". It has an event type
- * of its own, which earlier versions pass over, and which they keep like all of that stream. */
+ * of its own. */
 #include "libcore/archive/locations/archive_policy.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
  *
  *   "ann" as $who | (-5) as $least |  .data.user == $who and .data.total > $least
  *
- * The result is an ordinary program. So whatever stores or sends a program keeps its arguments, and earlier versions of esdb
- * run it correctly. A value cannot become code, because it is checked to be strict JSON, which has no interpolation.
+ * The result is an ordinary program. So whatever stores or sends a program keeps its arguments.
+ * A value cannot become code, because it is checked to be strict JSON, which has no interpolation.
  *
  * Only variables that the program mentions are defined, in the order in which it mentions them. The stored text therefore does
  * not depend on the order of the arguments, or on those that are meant for another program of the same command. The definitions
