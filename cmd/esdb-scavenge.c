@@ -20,7 +20,6 @@
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
-#include "libcore/retention/upgrade.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-scavenge",
@@ -36,8 +35,6 @@ static const struct cmd_tool tool = {
                 "esdb-scavenge --dry-run --keep 1 --no-require-snapshot 'orders-*'\n"
                 "# remove the events of a log that are older than 30 days\n"
                 "esdb-scavenge --before -30d --no-require-snapshot 'logs-*'\n"
-                "# once, for a store of esdb 0.3, when no such version uses it any more\n"
-                "esdb-scavenge --upgrade\n"
                 "# nightly: status 9 then means an unfinished erasure, or too large a store\n"
                 "esdb-scavenge --allow-kept\n"
                 "# the same every hour, where there is no cron, as in a container\n"
@@ -226,8 +223,6 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     for (int i = 0; i < patterns; i++)
         check_own(q, operands[i]);
     cmd_refuse_both("plan", "dry-run");
-    cmd_refuse_both("upgrade", "plan");
-    cmd_refuse_both("upgrade", "dry-run");
     if (q->plan && q->archive)
         cmd_usage_error("--archive has no effect with --plan; use it with --apply");
     if ((q->plan || q->dry_run) && q->no_compact)
@@ -294,8 +289,8 @@ static bool has_archives_without_policy(esdb *db) {
     return s.has_found;
 }
 
-/* The events go to the store's own archive if somebody may have asked for one: a configuration file that cannot be read
- * (refusing to run would break scripts for esdb 0.1, which ignored it), or the host's own runs, which a client cannot see. */
+/* The events go to the store's own archive if somebody may have asked for one: a configuration file that cannot be read,
+ * or the host's own runs, which a client cannot see. */
 static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
@@ -336,12 +331,6 @@ static int ignore_inherited_default(esdb *db, struct cmd_scavenge_request *q) {
     return cmd_report(es_archive_note_configured(db, directory, &err), &err);
 }
 
-/* Returns an exit status. */
-static int upgrade(esdb *db) {
-    struct esdb_error err = {0};
-    return cmd_report(es_upgrade(db, &err), &err);
-}
-
 int main(int argc, char **argv) {
     struct cmd_args args;
     struct cmd_scavenge_request q = {0};
@@ -376,8 +365,6 @@ int main(int argc, char **argv) {
             ignore_missing_default(&q);
         if (status == 0)
             status = check_arguments(db, &q);
-        if (status == 0 && cmd_has("upgrade"))
-            status = upgrade(db);
         if (status == 0)
             status = q.erases ? cmd_scavenge_erase(db, &q) : cmd_scavenge(db, &q);
         cmd_leave_store(db);

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/scavenge/merge_reminder.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
@@ -168,8 +167,6 @@ static void finish_compactions(esdb *db, const struct cmd_scavenge_request *q, c
         cmd_show_compaction(q, &c->sum, has_hidden);
     if (c->sum.left > 0)
         cmd_message("%llu segments were not compacted", (unsigned long long)c->sum.left);
-    if (c->rc == 0 && !q->quiet)
-        cmd_remind_of_merging(db);
     if ((c->rc == 0 || c->rc == -ENOSPC) && c->sum.segments > 0)
         await_space(db, c);
 }

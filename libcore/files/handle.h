@@ -24,8 +24,7 @@ struct es_segment;
  * append. */
 enum es_lock_byte { ES_LOCK_APPEND = 0, ES_LOCK_SYNC = 1, ES_LOCK_COMPACTION = 2 };
 
-/* esdb-raftd holds this byte while all nodes of its cluster are connected and can read merged segments. */
-#define ES_LOCK_PEERS_UPGRADED 3u
+/* Byte 3 is reserved, because esdb-raftd 1.5 locks it. */
 
 /* All processes that are erasing events share this byte. It excludes nobody, and only informs checks. */
 #define ES_LOCK_ERASING 4u

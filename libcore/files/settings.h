@@ -5,7 +5,7 @@
 #include "libcore/esdb.h"
 
 #define ES_FEATURE_PROOFS UINT64_C(8)  /* required: compaction keeps entries, and archives keep salts */
-#define ES_FEATURE_MERGED UINT64_C(16) /* required: compaction may have written what version 0.3 cannot read */
+#define ES_FEATURE_MERGED UINT64_C(16) /* required: there may be merged segments, and summaries that add no events */
 #define ES_FEATURES_KNOWN (ES_FEATURE_PROOFS | ES_FEATURE_MERGED)
 #define ES_OPTION_UPGRADED UINT64_C(1) /* optional: compaction may add ES_FEATURE_MERGED */
 #define ES_OPTION_SALVAGED UINT64_C(2) /* optional: versions may be blank without a tombstone */

@@ -386,8 +386,6 @@ static bool make_list(struct listing *l, const struct es_unexpired *u) {
     struct es_unexpired_header *h = &l->list.header;
     struct estimate guess = {0};
     struct es_horizon vis;
-    if (!(l->db->settings.features_optional & ES_OPTION_UPGRADED))
-        return false; /* version 0.3 would leave the name of a permanently deleted stream in it */
     if (es_horizon(l->db, &vis, NULL) < 0)
         return false;
     if (!u->is_known &&

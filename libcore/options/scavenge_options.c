@@ -56,8 +56,6 @@ static const struct es_option steps[] = {
     {0, "decompress", NULL, .help = "also decompress compressed segments"},
     {0, "compact-only", NULL, "only reclaim space, or compress: apply no policies, and keep every visible event",
      .flags = ES_BY_ADDRESS, .other_names = "--vacuum --gc"},
-    {0, "upgrade", NULL,
-     .help = "let an old store merge small segments; esdb 0.3 and older can then no longer open it"},
     {0, "allow-kept", NULL, "exit with status 0 even if snapshots or subscriptions keep events",
      .flags = ES_BY_ADDRESS},
     {0, "no-compact", NULL, "only hide the events; a later run reclaims the space", .flags = ES_BY_ADDRESS},

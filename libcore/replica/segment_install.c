@@ -21,7 +21,6 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
-#include "libcore/replica/merged_copy.h"
 #include "libcore/replica/replica_internal.h"
 #include "libcore/replica/segment_check.h"
 
@@ -205,7 +204,7 @@ static int adopt_whole(struct es_replica *r, const struct es_fetched_part *p, co
     bool newer;
     int rc = learn_from(r, p, map, err);
     if (rc == 0 && !fmt_segment_decode(map, (size_t)p->size, &header, &newer) && fmt_is_merged(&header))
-        rc = es_accept_merged_copy(db, err);
+        rc = es_settings_add_features(db, 0, ES_FEATURE_MERGED, err);
     if (rc == 0 && es_head_synced(db) < r->tail.mark.index)
         rc = es_replica_sync_all(r, err);
     if (rc < 0)

@@ -401,6 +401,8 @@ static int compact_log(esdb *db, enum es_rewrite_form form, const struct esdb_co
     if (rc < 0)
         return esdb_span_end(&span, rc, NULL);
     struct esdb_error damage = {0};
+    /* A full disk must not stop the compaction, and a merge adds this option too. */
+    (void)es_settings_add_features(db, ES_OPTION_UPGRADED, 0, NULL);
     rc = settle_merges(&c, &damage, err);
     es_subs_restate(db);
     es_version_cache_release(db); /* of the truncations before */

@@ -61,8 +61,7 @@ static int add_to_run(struct es_frame_compactor *t, const struct fmt_frame *f) {
     r->removed |= fmt_frame_has_events(f);
     r->hole = hole_of(t, f);
     r->flags = f->flags;
-    /* Version 0.3 would pass this flag on to a hole across a fork, so it is not set while that version may be in use. */
-    if (f->kind != FMT_FRAME_HOLE && t->c->db->settings.features_optional & ES_OPTION_UPGRADED)
+    if (f->kind != FMT_FRAME_HOLE)
         r->flags |= FMT_FRAME_UNFORKED;
     r->to = t->w.offset + f->frame_len;
     return es_buffer_add_text(&t->run_entries, es_buffer_text(&t->entries));

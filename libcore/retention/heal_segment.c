@@ -30,7 +30,6 @@
 #include "libcore/log/lock.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
-#include "libcore/replica/merged_copy.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/store/set_aside.h"
 #include "libcore/store/store.h"
@@ -324,29 +323,6 @@ static int check_decisions(const struct es_compaction *c, const struct es_healin
     return 0;
 }
 
-/* All nodes agree on where a segment ends unless its header says that it is merged. So a copy may lose that mark only if it has
- * just the frames of one segment that never was merged, and only the index can tell that no missing segment is among them. */
-static bool may_unmerge(const esdb *db, const struct es_scrubbed *copy) {
-    struct fmt_table_header indexed;
-    return es_is_kept_for_0_3(db) && !fmt_is_compressed(&copy->header) &&
-           read_indexed_end(db, copy->header.first_index, &indexed) && indexed.last_index + 1 == copy->next;
-}
-
-/* Splicing writes only frames that compaction writes too, so version 0.3 can read the copy once its header is an ordinary one. */
-static int prepare_merged_copy(esdb *db, const struct es_healing *h, const struct es_scrubbed *copy,
-                               struct esdb_error *err) {
-    unsigned char bytes[FMT_SEGMENT_HEADER_SIZE];
-    struct fmt_segment header = copy->header;
-    if (!may_unmerge(db, copy))
-        return es_accept_merged_copy(db, err);
-    header.features_required &= ~FMT_FEATURE_MERGED;
-    header.next_index = 0;
-    header.created_us = header.rewritten_us;
-    fmt_segment_encode(&header, bytes);
-    int rc = es_pwrite(h->fd, bytes, sizeof bytes, 0);
-    return rc < 0 ? es_fail(err, rc, "%s/" COPY, db->path) : 0;
-}
-
 static bool is_in_place(const esdb *db, uint64_t name, const struct stat *old) {
     struct stat now;
     return es_segment_stat(db, name, ES_NAME_LOG, &now) == 0 && now.st_ino == old->st_ino;
@@ -388,7 +364,7 @@ int es_heal_segment(esdb *db, struct es_healing *h, struct esdb_error *err) {
     if (rc == 0)
         rc = check_decisions(&c, h, &copy, err);
     if (rc == 0 && fmt_is_merged(&copy.header))
-        rc = prepare_merged_copy(db, h, &copy, err);
+        rc = es_settings_add_features(db, 0, ES_FEATURE_MERGED, err);
     if (rc == 0)
         rc = create_marker(db, h->name, err);
     if (rc == 0)

@@ -1,7 +1,7 @@
 /* merge_segments.c: the steps of a merge. The process may stop after any of them.
  *
  *   1  splice the segments in memory, which checks all their frames
- *   2  make older versions refuse the store
+ *   2  record in store.yaml that the store may have merged segments
  *   3  create log/merging, and add the seams to log/seams
  *   4  write the merged segment, read it back, and rename it over the first one: now the merge has happened
  *   5  delete the files that it covers, then log/merging
@@ -23,7 +23,6 @@
 #include "libcore/os/memory_budget.h"
 #include "libcore/retention/compact_segment.h"
 #include "libcore/retention/heal_segment.h"
-#include "libcore/retention/upgrade.h"
 
 #define GROUP_MIN 4u                /* segments, so that not every night has a merge */
 #define MERGED_SIZE_MAX (16u << 20) /* it is held in memory, and each erasure in it rewrites it */
@@ -174,17 +173,6 @@ static size_t group_size(const struct plan *p, size_t first, size_t most) {
     return best;
 }
 
-size_t es_merge_savings(esdb *db) {
-    struct es_horizon visible;
-    struct plan p = {0};
-    size_t groups = 0;
-    if (es_horizon(db, &visible, NULL) == 0 && plan_init(&p, db, visible.segment, NULL) == 0)
-        for (size_t i = 0; i < p.count; i += group_size(&p, i, SIZE_MAX))
-            groups++;
-    plan_release(&p);
-    return p.count - groups;
-}
-
 /* ---- one merge ---- */
 
 struct merge {
@@ -257,7 +245,7 @@ static int write_merged(const struct merge *m, int fd, struct esdb_error *err) {
 }
 
 static int install(struct merge *m, int fd, struct esdb_error *err) {
-    int rc = es_upgrade_use(m->db, err);
+    int rc = es_settings_add_features(m->db, ES_OPTION_UPGRADED, ES_FEATURE_MERGED, err);
     if (rc == 0)
         rc = es_seams_announce(m->db, m->headers, m->count, m->seams);
     if (rc == 0)
@@ -304,8 +292,6 @@ int es_merge_segments(const struct es_compaction *c, struct esdb_error *err) {
     size_t seams_before;
     int rc;
     assert(c->db->holds_compaction && c->db->borrowers == 1);
-    if (!es_is_upgraded(c->db))
-        return 0;
     do { /* merged segments may be small enough for another round, and the next run should find nothing to do */
         seams_before = m.seams;
         rc = merge_round(&m, &why);

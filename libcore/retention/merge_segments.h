@@ -8,11 +8,8 @@
  * erased. ESDB_ECORRUPT: some were kept, because the merged segment is damaged. Compaction lock held. */
 int es_merge_finish(esdb *db, struct esdb_error *err);
 
-/* Performs the merges that are due, if the store allows them. Lack of space and damage only postpone them, with a notice. The
+/* Performs the merges that are due. Lack of space and damage only postpone them, with a notice. The
  * caller rebuilds the indexes, and is the only borrower. */
 int es_merge_segments(const struct es_compaction *c, struct esdb_error *err);
-
-/* Returns by how many segments one round of merging would shrink the store. */
-size_t es_merge_savings(esdb *db);
 
 #endif

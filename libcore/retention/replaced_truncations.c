@@ -9,7 +9,6 @@
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
-#include "libcore/retention/upgrade.h"
 #include "libcore/stream/delete.h"
 
 #define SUMMARIES_PER_FRAME 1000
@@ -93,7 +92,7 @@ static int add_summary(esdb *db, struct esdb_text stream, esdb_batch *b) {
 
 static int append_summaries(esdb *db, esdb_batch *b, bool *has_written) {
     struct esdb_receipt receipt;
-    int rc = es_upgrade_use(db, NULL);
+    int rc = es_settings_add_features(db, 0, ES_FEATURE_MERGED, NULL);
     if (rc == 0)
         rc = esdb_append(db, b, ESDB_NO_SEAL, &receipt, NULL);
     *has_written |= rc == 0;
@@ -104,7 +103,7 @@ static int append_summaries(esdb *db, esdb_batch *b, bool *has_written) {
 bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones) {
     esdb_batch *b;
     bool has_written = false;
-    if (!es_may_replace_truncations(db) || !es_is_upgraded(db) || esdb_batch_open(&b) < 0)
+    if (!es_may_replace_truncations(db) || esdb_batch_open(&b) < 0)
         return false;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < tombstones->slots; i++) {

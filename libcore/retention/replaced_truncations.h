@@ -10,8 +10,8 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/query/removals.h"
 
-/* Writes summaries for the streams that have many records and may never be truncated again. Version 0.3 would report them as new
- * removals, so this needs an upgraded store. Returns whether any was written; after a failure, the next compaction tries again. */
+/* Writes summaries for the streams that have many records and may never be truncated again. Returns whether any was written;
+ * after a failure, the next compaction tries again. */
 bool es_truncations_sum_up(esdb *db, const struct es_tombstones *tombstones);
 
 /* A store that is restored up to the position `end` may have neither a summary of its backup, nor the records that this replaced.

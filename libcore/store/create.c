@@ -131,8 +131,8 @@ static int create_in(esdb *db, bool made, struct es_raft_state *state, struct es
     return es_fail(err, rc, "%s: syncing the parent directory", db->path);
 }
 
-int es_create(const char *path, const struct esdb_settings *settings, bool is_upgraded, uint64_t incarnation,
-              struct es_raft_state *state, struct esdb_error *err) {
+int es_create(const char *path, const struct esdb_settings *settings, uint64_t incarnation, struct es_raft_state *state,
+              struct esdb_error *err) {
     int rc = es_check_settings(settings, err);
     if (rc < 0)
         return rc;
@@ -140,7 +140,7 @@ int es_create(const char *path, const struct esdb_settings *settings, bool is_up
     if (!db)
         return es_fail(err, -ENOMEM, "%s", path);
     rc = choose_settings(settings, &db->settings, err);
-    db->settings.features_optional = is_upgraded ? ES_OPTION_UPGRADED : 0;
+    db->settings.features_optional = ES_OPTION_UPGRADED;
     if (state) {
         db->settings.replicated = true;
         db->settings.incarnation = incarnation;
@@ -159,5 +159,5 @@ int es_create(const char *path, const struct esdb_settings *settings, bool is_up
 }
 
 int esdb_create(const char *path, const struct esdb_settings *settings, struct esdb_error *err) {
-    return es_create(path, settings, true, 0, NULL, err);
+    return es_create(path, settings, 0, NULL, err);
 }

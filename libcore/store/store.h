@@ -7,10 +7,10 @@
 #include "libcore/os/calls.h"
 
 /* Creates a store as esdb_create does. state: the store belongs to a node from the beginning, with this incarnation;
- * NULL: it is standalone. Unless `is_upgraded`, it is not merged before es_upgrade(), like a store of version 0.3. */
+ * NULL: it is standalone. */
 struct es_raft_state;
-int es_create(const char *path, const struct esdb_settings *settings, bool is_upgraded, uint64_t incarnation,
-              struct es_raft_state *state, struct esdb_error *err);
+int es_create(const char *path, const struct esdb_settings *settings, uint64_t incarnation, struct es_raft_state *state,
+              struct esdb_error *err);
 
 /* Opens a directory with a log but without settings. The append lock is not taken yet. */
 int es_open_bare(const char *path, const struct esdb_settings *settings, esdb **out, struct esdb_error *err);

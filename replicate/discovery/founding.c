@@ -154,7 +154,7 @@ static int found(struct rd_founding *f) {
     uint64_t incarnation = incarnation_of(f->self->agreed);
     rd_say(host, "founding the cluster of %s, incarnation %llx", f->list, (unsigned long long)incarnation);
     f->members->roster = (struct rd_roster){.incarnation = incarnation};
-    int rc = rd_store_create(host->store, host->config->store_id, incarnation, NULL, host->err);
+    int rc = rd_store_create(host->store, host->config->store_id, incarnation, 0, host->err);
     if (rc == 0)
         rc = rd_log_bootstrap(host->store, host->config->store_id, host->config->node, incarnation, host->err);
     return rc < 0 ? rc : FOUNDED;

@@ -48,7 +48,7 @@ const char *rd_leader_name(const struct rd_members *m, const char *none) {
  *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores
  * A long one goes on, from version 4:
  *    48  u64  the segment size of the sender's store
- *    56  u64  1 if its segments may be merged, otherwise 0 */
+ *    56  u64  1; a node of 1.5 that joins takes it as the permission to merge segments */
 #define YOU_WERE_REMOVED UINT64_MAX
 
 static bool is_well_formed(const struct rd_message *in) {
@@ -86,11 +86,10 @@ void rd_members_introduce(struct rd_members *m, size_t peer) {
         fmt_put64(out + 40, m->host->term);
     }
     if (m->host->log && rd_net_version(m->net, peer) >= RD_VERSION_MERGES) {
-        const struct rd_store_model model = rd_store_model_of(rd_log_db(m->host->log));
         len = RD_LONG_INTRODUCTION_SIZE;
         rd_put_head(out, RD_INTRODUCTION, len, m->host->raft_id);
-        fmt_put64(out + 48, model.segment_size);
-        fmt_put64(out + 56, model.is_upgraded);
+        fmt_put64(out + 48, rd_log_about(m->host->log).segment_size);
+        fmt_put64(out + 56, 1);
     }
     rd_net_send_bytes(m->net, peer, out, len);
 }
@@ -147,8 +146,7 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
                "separately; if it was lost before a recovery, see its log; otherwise " ES_SPLIT_PROCEDURE;
     p->raft_id = id;
     if (in->len == RD_LONG_INTRODUCTION_SIZE)
-        p->model = (struct rd_store_model){.segment_size = fmt_get64(in->bytes + 48),
-                                           .is_upgraded = fmt_get64(in->bytes + 56)};
+        p->segment_size = fmt_get64(in->bytes + 48);
     p->reports_removal = trusted && fmt_get64(in->bytes + 40) == YOU_WERE_REMOVED;
     if (is_new)
         rd_say(m->host, "%s connected, raft id %016llx", m->book.nodes[peer].name, (unsigned long long)id);

@@ -16,7 +16,7 @@
 struct rd_peer {
     uint64_t raft_id; /* 0: it has not introduced itself since this node started */
     uint64_t incarnation;
-    struct rd_store_model model;  /* of its store; zero if it has not told */
+    uint64_t segment_size;        /* of its store; 0: it has not told */
     uint64_t clock, clock_heard;  /* the clock it last reported, and when that arrived; 0: none yet */
     uint64_t heard;               /* arrival time of its latest message */
     uint64_t match, advanced_at;  /* on the leader: the last frame that it has confirmed, and when it last kept up */

@@ -269,20 +269,6 @@ static uint64_t first_needed(struct rd_members *m) {
     return needed;
 }
 
-/* A node that is away may be an older one, which cannot fetch merged segments. */
-static bool can_all_follow_merges(const struct rd_members *m) {
-    struct rep_server servers[REP_SERVERS_MAX];
-    const size_t count = rd_log_members(m->host->log, servers);
-    for (size_t i = 0; i < count; i++) {
-        if (servers[i].id == m->host->raft_id)
-            continue;
-        const size_t peer = rd_member_peer(m, servers[i].id);
-        if (peer >= m->book.count || !rd_peer_responds(m, peer) || rd_net_version(m->net, peer) < RD_VERSION_MERGES)
-            return false;
-    }
-    return count > 0;
-}
-
 /* Work that speeds up reading. */
 static void keep_indexes(struct rd_daemon *d) {
     int rc = d->host.leads ? 0 : rd_log_index(d->host.log, d->host.err);
@@ -325,7 +311,6 @@ static void housekeeping(uv_timer_t *timer) {
     if (d->host.stopping)
         return;
     rd_log_close_replaced(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing, d->syncing);
-    rd_log_allow_merges(d->host.log, can_all_follow_merges(&d->members));
     rd_wall_clocks_tick(&d->requests.clocks);
     if (d->host.stopping)
         return;

@@ -69,7 +69,7 @@ int rd_startup_open_log(struct rd_daemon *d);
 int rd_startup_wait(struct rd_daemon *d); /* for rd_daemon_join */
 int rd_startup_tick(struct rd_daemon *d); /* bootstraps the store, once no earlier cluster has called in time */
 /* This node has no store yet, and a peer has sent its incarnation: creates the store and joins. */
-void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation, const struct rd_store_model *model);
+void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation, uint64_t segment_size);
 
 /* ---- recovery.c ---- */
 

@@ -43,7 +43,7 @@ static const char *take_introduction(struct rd_daemon *d, const struct rd_messag
     if (!why) /* answers travel on the peer's connection, and those for its previous one are lost */
         rd_requests_down(&d->requests, in->peer);
     if (!why && !d->host.log && rd_is_trusted(&d->members, in->peer) && d->members.peers[in->peer].incarnation != 0)
-        rd_daemon_join(d, d->members.peers[in->peer].incarnation, &d->members.peers[in->peer].model);
+        rd_daemon_join(d, d->members.peers[in->peer].incarnation, d->members.peers[in->peer].segment_size);
     return why;
 }
 

@@ -75,10 +75,10 @@ int rd_startup_open_log(struct rd_daemon *d) {
     return rc;
 }
 
-void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation, const struct rd_store_model *model) {
+void rd_daemon_join(struct rd_daemon *d, uint64_t incarnation, uint64_t segment_size) {
     if (d->members.roster.incarnation != incarnation)
         d->members.roster = (struct rd_roster){.incarnation = incarnation};
-    int rc = rd_store_create(d->host.store, d->host.config->store_id, incarnation, model, d->host.err);
+    int rc = rd_store_create(d->host.store, d->host.config->store_id, incarnation, segment_size, d->host.err);
     if (rc == 0)
         rc = rd_startup_open_log(d);
     if (rc < 0)

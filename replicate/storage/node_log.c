@@ -41,7 +41,6 @@ struct rd_log {
     uint64_t usable_name; /* the segment before it has an index, is small, or could not be indexed */
     uint64_t told_name;   /* earlier segments were reported by rd_log_sealed */
     uint64_t past_first;  /* index of past[0] */
-    bool allows_merges;   /* ES_LOCK_PEERS_UPGRADED is held */
     unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
 };
@@ -106,7 +105,8 @@ struct rd_log_about rd_log_about(const struct rd_log *l) {
     return (struct rd_log_about){.raft_id = es_replica_state(l->replica)->node,
                                  .incarnation = es_replica_db(l->replica)->settings.incarnation,
                                  .last = es_replica_last(l->replica),
-                                 .committed = es_replica_committed(l->replica)};
+                                 .committed = es_replica_committed(l->replica),
+                                 .segment_size = es_replica_db(l->replica)->settings.user.segment_size};
 }
 
 bool rd_log_fork(const struct rd_log *l, uint64_t *position) {
@@ -168,7 +168,7 @@ int rd_log_bootstrap(const char *path, const unsigned char store_id[16], const c
     uint64_t current;
     int rc = rd_store_look_at(path, &state, &current, err);
     if (rc == 0 && state == RD_STORE_NONE) /* never standalone, even briefly: that would acknowledge appends */
-        rc = rd_store_create(path, store_id, incarnation, NULL, err);
+        rc = rd_store_create(path, store_id, incarnation, 0, err);
     if (rc == 0 && state == RD_STORE_STANDALONE) {
         esdb *db = NULL; /* leave another store untouched */
         rc = esdb_open(path, ESDB_APPEND, &db, err);
@@ -374,15 +374,6 @@ bool rd_log_holds_replaced(struct rd_log *l, const esdb *reader, bool sealing) {
     if (sealing || (l->sealer && es_holds_replaced(l->sealer)))
         return true;
     return es_holds_replaced(es_replica_db(l->replica)) || (reader && es_holds_replaced(reader));
-}
-
-void rd_log_allow_merges(struct rd_log *l, bool allows) {
-    const int lock = es_replica_db(l->replica)->lock;
-    if (allows == l->allows_merges)
-        return;
-    if (!allows)
-        es_unlock(lock, ES_LOCK_PEERS_UPGRADED);
-    l->allows_merges = allows && es_try_lock(lock, ES_LOCK_PEERS_UPGRADED) == 0;
 }
 
 void rd_log_close_sealed(struct rd_log *l, uint64_t needed, esdb *reader, bool sealing) {

@@ -13,6 +13,7 @@ struct rd_log_about {
     uint64_t incarnation; /* of the history; 0: none yet */
     uint64_t last;        /* newest frame */
     uint64_t committed;   /* newest frame known to be committed */
+    uint64_t segment_size;
 };
 
 /* Turns the store at path, or a new one, into the beginning of a replicated store with this incarnation (0: a random one) and node
@@ -132,8 +133,5 @@ void rd_log_forget_prepared(struct rd_log *l, const esdb_batch *b);
  * behind: events of other requests that follow those of b in the frame. */
 int rd_log_receipt(struct rd_log *l, esdb_batch *b, uint64_t index, uint32_t behind, struct esdb_receipt *out,
                    struct esdb_error *err);
-
-/* Tells compactions on this node whether they may merge segments. */
-void rd_log_allow_merges(struct rd_log *l, bool allows);
 
 #endif

@@ -99,24 +99,15 @@ int rd_store_convert(const char *path, uint64_t incarnation, struct esdb_error *
     return rc == 0 ? es_replica_convert(path, incarnation, &state, err) : rc;
 }
 
-/* The file is read again, because esdb-scavenge may have upgraded the store since it was opened. */
-struct rd_store_model rd_store_model_of(const esdb *db) {
-    struct es_settings now;
-    if (es_settings_load(db->dir, db->path, &now, NULL) < 0)
-        now = db->settings;
-    return (struct rd_store_model){.segment_size = now.user.segment_size,
-                                   .is_upgraded = now.features_optional & ES_OPTION_UPGRADED};
-}
-
-int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation,
-                    const struct rd_store_model *model, struct esdb_error *err) {
-    struct esdb_settings s = {.segment_size = model ? model->segment_size : 0};
+int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, uint64_t segment_size,
+                    struct esdb_error *err) {
+    struct esdb_settings s = {.segment_size = segment_size};
     struct es_raft_state state = {0};
     memcpy(s.store_id, store_id, sizeof s.store_id);
     int rc = draw(INT64_MAX, &state.node, err);
     if (rc == 0 && incarnation == 0)
         rc = rd_store_new_incarnation(&incarnation, err);
-    return rc == 0 ? es_create(path, &s, !model || model->is_upgraded, incarnation, &state, err) : rc;
+    return rc == 0 ? es_create(path, &s, incarnation, &state, err) : rc;
 }
 
 int rd_store_prepare(const char *path, struct esdb_error *err) {

@@ -20,17 +20,9 @@ int rd_store_prepare(const char *path, struct esdb_error *err);
 /* Fails if no store can be at this path: it is world-writable, or behind a dangling symbolic link. Changes nothing. */
 int rd_store_check_place(const char *path, struct esdb_error *err);
 
-/* What a node that joins takes over from the store of a peer. */
-struct rd_store_model {
-    uint64_t segment_size; /* 0: the default */
-    bool is_upgraded;      /* its segments may be merged */
-};
-
-struct rd_store_model rd_store_model_of(const esdb *db);
-
-/* Creates an empty store that joins the history `incarnation` under a new raft id. model NULL: it is the first of its cluster. */
-int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation,
-                    const struct rd_store_model *model, struct esdb_error *err);
+/* Creates an empty store that joins the history `incarnation` under a new raft id. segment_size 0: the default. */
+int rd_store_create(const char *path, const unsigned char store_id[16], uint64_t incarnation, uint64_t segment_size,
+                    struct esdb_error *err);
 
 int rd_store_new_incarnation(uint64_t *out, struct esdb_error *err);
 

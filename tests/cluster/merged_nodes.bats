@@ -14,8 +14,7 @@ teardown() {
 # with_small_segments NODE...: the first two are started, and have nine segments.
 with_small_segments() {
     new_store a
-    as_of_old a
-    nights 1 8
+    unmerged_nights 1 8
     # shellcheck disable=SC2034 # for cluster_configure
     cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
     cluster_configure "$@"
@@ -25,7 +24,7 @@ with_small_segments() {
 }
 
 merges() {
-    esdb-scavenge -q --upgrade -S "$1" && [ "$(segment_count "$1")" = 3 ]
+    esdb-scavenge -q -S "$1" && [ "$(segment_count "$1")" = 3 ]
 }
 
 segment() {
@@ -62,29 +61,18 @@ heals() {
     heals a 8
 }
 
-# is_for_0_3 STORE: neither its settings nor the header of a segment say that it is merged.
-is_for_0_3() {
-    local file
-    run -1 grep '^features_required: 0x1' "$1/store.yaml"
-    for file in "$1"/log/*.log; do
-        assert_equal "$(($(od -An -tu1 -j24 -N1 "$file") & 16))" 0
-    done
-}
-
-@test "a node that does not allow merging heals from a merged segment, and stays readable for version 0.3" {
+@test "a node heals from a merged segment that is compressed, and the peer heals from it in turn" {
     with_small_segments a b
     wait_for 30 merges b
     esdb-scavenge -q -S b --compress=zstd
     rm -f "$(segment a 7)" "$(segment a 3)" "$(segment a 1)"
     heals a 8
-    is_for_0_3 a
     verifies a
-    run -1 grep 'esdb 0.3' a.log
     rm -f "$(segment b 1)"
     heals b 8
 }
 
-@test "a node that does not allow merging warns if it has to heal with a merged segment" {
+@test "a node that heals with a merged segment records that in its settings" {
     with_small_segments a b
     wait_for 30 merges b
     lost=$(segment a 3)
@@ -94,27 +82,9 @@ is_for_0_3() {
     start_node a
     heals a 8
     grep -qx 'features_required: 0x10' a/store.yaml
-    assert_equal "$(grep -c 'warning: .*esdb 0.3 can no longer open this store' a.log)" 1
 }
 
-@test "a node that does not allow merging warns if it catches up from a merged segment, as --upgrade has said" {
-    with_small_segments a b c
-    for node in a b; do
-        run -0 esdb-scavenge -q --upgrade -S "$node"
-        assert_output --partial 'on the rest of the cluster'
-        wait_for 30 merges "$node"
-        run -0 esdb-scavenge -q --upgrade -S "$node"
-        assert_output ''
-        as_of_old "$node" # so that c does not copy the permission
-    done
-    start_node c
-    wait_for 30 voters a 3
-    wait_for 30 caught_up
-    grep -qx 'features_required: 0x10' c/store.yaml
-    assert_equal "$(grep -c 'warning: .*esdb 0.3 can no longer open this store' c.log)" 1
-}
-
-@test "a node joins from merged segments, and nothing is merged while a node is away" {
+@test "a node joins from merged segments" {
     with_small_segments a b c
     wait_for 30 merges a
     wait_for 30 merges b
@@ -122,14 +92,31 @@ is_for_0_3() {
     wait_for 30 voters a 3
     wait_for 30 caught_up
     grep -qx 'features_required: 0x10' c/store.yaml
-    run -1 grep 'esdb 0.3' c.log
-    kill_node c
-    wait_for 30 bash -c "! grep -E ':$(stat -c %i a/lock) [0-3] 3$' /proc/locks"
-    nights 9 14
-    assert_equal "$(segment_count a)" 9
-    start_node c
+}
+
+@test "a node that was away catches up after the others have merged what it lacks" {
+    new_store a
+    cluster_id=$(sed -n 's/^store_id: *//p' a/store.yaml)
+    cluster_start a b c
+    unmerged_nights 1 2
     wait_for 30 caught_up
-    wait_for 30 merges a
+    kill_node c
+    unmerged_nights 3 10
+    wait_for 30 caught_up
+    for node in a b; do
+        wait_for 30 merges "$node"
+    done
+    # A running node could still send the frames from its memory.
+    for node in a b; do
+        kill_node "$node" TERM
+    done
+    for node in a b c; do
+        start_node "$node"
+    done
+    wait_for 60 voters a 3
+    grep -qx 'features_required: 0x10' c/store.yaml
+    assert_equal "$(esdb-read -S c kept --count)" 10
+    verifies c
 }
 
 @test "a node that was killed while it installed segments takes the rest out of a merged one" {
@@ -141,11 +128,7 @@ is_for_0_3() {
     [[ $output == *'from b'* ]] || skip 'it has fetched from the leader'
     [ "$installed" -gt 1 ]
     [ "$installed" -lt 7 ]
-    # A running node merges nothing while c is away, so b is given what a has merged.
-    kill_node b
-    cp -f "$(segment a 1)" b/log
-    touch b/log/merging
-    start_node b
+    wait_for 30 merges b
     start_node c
     wait_for 60 voters a 3
     wait_for 30 caught_up

@@ -13,10 +13,9 @@ teardown() {
     ! mountpoint -q "$PWD/c" || umount -l c
 }
 
-# The voter a, with a store that may not be merged yet, and the replica c.
+# The voter a and the replica c.
 two_nodes() {
     esdb-init --segment-size 64K --store-id "$cluster_id" a
-    as_of_old a
     found a
     grow a c --replica
     export ESDB_STORE=a
@@ -48,13 +47,9 @@ has_recovered() {
     run -1 grep 'damaged' c.log
 }
 
-@test "a node that joins takes the segment size and the permission to merge from its cluster" {
+@test "a node that joins takes the segment size from its cluster" {
     two_nodes
     assert_equal "$(grep -E '^(segment_size|features)' c/store.yaml)" "$(grep -E '^(segment_size|features)' a/store.yaml)"
-    kill_node c
-    esdb-scavenge -q --upgrade
-    start_node c --rejoin
-    wait_for 30 grep -qx 'features_optional: 0x1' c/store.yaml
 }
 
 @test "a node replaces a segment that it has begun: if the compacted one is shorter, is shifted, or has holes further on" {
@@ -85,13 +80,10 @@ has_recovered() {
     wait_for 30 eval '[ "$(wc -l <tailed)" = 5 ]'
     fill kept 5
     fill old 2000
-    esdb-cluster remove c --timeout 30s # nothing is merged while a member is away
-    wait_for 30 has_roles a a=voter
-    esdb-scavenge -q --upgrade --keep 10 --no-require-snapshot old
+    esdb-scavenge -q --keep 10 --no-require-snapshot old
     wait_for 30 eval 'esdb-scavenge -q && grep -qx "features_required: 0x10" a/store.yaml'
     scavenge_a
     start_node c
-    esdb-cluster add c --timeout 30s
     has_recovered
     grep -q 'fetching all of it' c.log
     wait_for 30 eval '[ "$(wc -l <tailed)" -ge 10 ]'

@@ -1,17 +1,31 @@
 # merging.bash: stores with many small segments.
 # shellcheck shell=bash
 
-# nights FIRST LAST: each appends to the stream kept, and erases an event, which ends a segment.
+# append_night N: appends to the streams kept and gone.
+append_night() {
+    esdb-append -q -t Kept -d "text=kept-$1-" --event-id "k$1" kept
+    esdb-append -q -t Gone -d "text=gone-$1-" --event-id "g$1" gone
+}
+
+# nights FIRST LAST: each also erases an event, which ends a segment.
 nights() {
     local n
     for n in $(seq "$1" "$2"); do
-        esdb-append -q -t Kept -d "text=kept-$n-" --event-id "k$n" kept
-        esdb-append -q -t Gone -d "text=gone-$n-" --event-id "g$n" gone
+        append_night "$n"
         esdb-scavenge -q --erase "g$n"
     done
 }
 
-# as_of_old STORE: takes away the permission to merge, which a store of version 0.3 lacks.
+# unmerged_nights FIRST LAST: the same, but the small segments are left to the next scavenge.
+unmerged_nights() {
+    local n
+    for n in $(seq "$1" "$2"); do
+        append_night "$n"
+        "$BUILD_DIR/faults/erase_unmerged" "$ESDB_STORE" "g$n"
+    done
+}
+
+# as_of_old STORE: gives it the settings of a store of version 0.3.
 as_of_old() {
     sed -i 's/^features_optional:.*/features_optional: 0x0/' "$1/store.yaml"
 }

@@ -36,16 +36,13 @@ empty_queue() {
 }
 
 # bats test_tags=quick
-@test "an old store is merged only after the step that is recommended, and answers as before" {
+@test "an old store is merged by its first scavenge, and answers as before" {
+    unmerged_nights 1 12
     as_of_old s
-    nights 1 12
     answers s >want
-    run_split esdb-scavenge
-    assert_success
-    assert_regex "$stderr" '10 small segments could be merged.* run esdb-scavenge --upgrade'
-    grep -qx 'features_required: 0x0' s/store.yaml
-    run -2 esdb-scavenge --upgrade --dry-run
-    esdb-scavenge -q --upgrade
+    assert_equal "$(segment_count s)" 13
+    assert_silent esdb-scavenge -q
+    grep -qx 'features_optional: 0x1' s/store.yaml
     assert_equal "$(segment_count s)" 3
     grep -qx 'features_required: 0x10' s/store.yaml
     has_answers s
@@ -76,10 +73,8 @@ empty_queue() {
         events 12 kept "$((n * 12))" | jq -c '.data.pad = "x" * 3000' | esdb-append -q --batch 1
     done
     sed -i 's/^segment_size:.*/segment_size: 1048576/' small/store.yaml
-    as_of_old small
-    esdb-scavenge -q --compress=lz4
     answers small >want
-    esdb-scavenge -q --upgrade
+    esdb-scavenge -q --compress=lz4
     assert_equal "$(segment_count small)" 3
     assert_equal "$(od -An -tu1 -j24 -N1 small/log/0000000000000001.log | xargs)" 19
     has_answers small
@@ -89,11 +84,10 @@ empty_queue() {
 }
 
 @test "a copy with both the merged segment and some that it covers reads once, and an erasure reaches them" {
-    as_of_old s
-    nights 1 10
+    unmerged_nights 1 10
     answers s >want
     cp -a s copy
-    esdb-scavenge -q --upgrade
+    esdb-scavenge -q
     cp -f s/log/0000000000000001.log copy/log
     cp s/store.yaml copy
     rm -f "$(grep -l kept-5- copy/log/*.log | tail -n 1)"
@@ -114,10 +108,9 @@ empty_queue() {
 }
 
 @test "readers that are in the middle of the log when it is merged twice get every event once" {
-    as_of_old s
     for n in $(seq 10); do
         events 40 kept "$((n * 40))" | jq -c '.event_type = "Kept" | .data.pad = "x" * 8000' | esdb-append -q
-        nights "$n" "$n"
+        unmerged_nights "$n" "$n"
     done
     last=$(esdb-read --all -r -n 1 | jq .position)
     ways=('--all' '--all -r' 'kept' 'kept -r' '--all -t Kept') pipes=()
@@ -128,7 +121,7 @@ empty_queue() {
         read -ru "$pipe" _
         pipes+=("$pipe")
     done
-    esdb-scavenge -q --upgrade
+    esdb-scavenge -q
     nights 11 16
     for i in "${!ways[@]}"; do
         cmp "want$i" - <&"${pipes[i]}"
@@ -218,18 +211,17 @@ empty_queue() {
 
 # bats test_tags=quick
 @test "damage postpones a merge, and a merged segment can be repaired and salvaged" {
-    as_of_old s
-    nights 1 6
+    unmerged_nights 1 6
     answers s >want
     first=log/0000000000000001.log
     cp -a s damaged
     chmod u+w "damaged/$first"
     flip "damaged/$first" 250
-    run esdb-scavenge -q --upgrade -S damaged
+    run esdb-scavenge -q -S damaged
     assert_output --partial "small segments were not merged: damaged/$first"
     assert_equal "$(segment_count damaged)" 7
 
-    esdb-scavenge -q --upgrade
+    esdb-scavenge -q
     echo nonsense >s/log/seams
     chmod u+w "s/$first"
     dd if=/dev/zero of="s/$first" bs=128 count=1 conv=notrunc status=none
@@ -245,7 +237,7 @@ empty_queue() {
     events 60 kept | jq -c '.data.pad = "x" * 8000' | esdb-append -q
     for n in 6 7 8 9 10; do
         events 60 kept | jq -c '.data.pad = "x" * 8000' | esdb-append -q
-        nights "$n" "$n"
+        unmerged_nights "$n" "$n"
         [ "$n" = 7 ] || continue
         exec {pipe}< <(esdb-read --all 2>said 3>&- || echo failed >>said)
         read -ru "$pipe" first

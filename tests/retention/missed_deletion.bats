@@ -7,7 +7,6 @@ load ../lib/merging
 setup() {
     cd "$BATS_TEST_TMPDIR" || return
     esdb-init --segment-size 64K store >/dev/null
-    as_of_old store # no segments are merged
     export ESDB_STORE=store
     seq -f 'secret-%g' 10 | esdb-append -q --lines -t Line customer
     esdb-stream truncate --before 2 customer
@@ -58,7 +57,6 @@ no_file_has() {
 }
 
 @test "a list of unexpired streams does not hide that stream from a scavenge" {
-    esdb-scavenge -q --upgrade
     seq -f '{"stream_id":"order-%g","event_type":"T"}' 100 | esdb-append -q
     esdb-scavenge -q --before now --no-require-snapshot customer 'order-*'
     end_segment

@@ -102,7 +102,7 @@ opened() {
     assert_equal "$(versions '$meta:q')" "$(seq 0 8 | xargs)"
 }
 
-@test "the truncations of an old store are summed up once it is upgraded, which is no news to a reader" {
+@test "the truncations of an old store are summed up by its first scavenge, which is no news to a reader" {
     sed -i '/^features_optional/d' store/store.yaml
     for n in $(seq 0 11); do
         record q A 1
@@ -112,9 +112,8 @@ opened() {
     done | esdb-append -q --preserve --system
     esdb-sub create late q --from start
     seal
-    esdb-scavenge -q
     assert_equal "$(esdb-read '$meta:q' --count)" 12
-    esdb-scavenge -q --upgrade
+    esdb-scavenge -q
     assert_equal "$(versions '$meta:q')" '11 12'
     rm store/store.yaml
     esdb-init --from-log store
@@ -274,11 +273,4 @@ opened() {
     cp -r store/archive past/
     run -0 esdb-read -S past --with-archive q -n 1 --jq .event_id
     assert_output '"e0"'
-}
-
-@test "a store that version 0.3 may still use gets no list of names" {
-    expire
-    sed -i 's/^features_optional:.*/features_optional: 0x0/' store/store.yaml
-    esdb-scavenge -q
-    [ ! -e store/tables/unexpired ]
 }

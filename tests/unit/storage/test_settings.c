@@ -348,7 +348,7 @@ static void a_node_creates_a_store_that_never_stood_alone(void **state) {
     test_store_open(&s, 0);
     esdb_close(s.db);
     test_remove_dir(s.path);
-    assert_done(es_create(s.path, &settings, true, 5, &raft, &err), &err);
+    assert_done(es_create(s.path, &settings, 5, &raft, &err), &err);
     s.db = test_open(s.path, ESDB_READ);
     assert_true(s.db->settings.replicated);
     assert_int_equal(s.db->settings.incarnation, 5);
@@ -356,7 +356,7 @@ static void a_node_creates_a_store_that_never_stood_alone(void **state) {
     assert_int_equal(found.node, 7);
     test_path(path, &s, "store.yaml"); /* its creator died just before the end */
     assert_int_equal(unlink(path), 0);
-    assert_done(es_create(s.path, &settings, true, 6, &raft, &err), &err);
+    assert_done(es_create(s.path, &settings, 6, &raft, &err), &err);
     assert_int_equal(stat(path, &st), 0);
     test_store_close(&s);
 }
