@@ -12,7 +12,6 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/base/wait.h"
 #include "libcore/index/time_search.h"
-#include "libcore/ops/older_nodes.h"
 #include "libcore/retention/needs.h"
 
 /* One run over all locations. */
@@ -44,14 +43,6 @@ static void warn_of_needs(esdb *db, const struct es_expiry *x, bool is_dry_run) 
     es_needs_release(&needs);
 }
 
-static void warn_of_older_node(void *unused, struct esdb_text name) {
-    (void)unused;
-    es_warn(ES_WARN_OLDER_VERSION,
-            "%.*s runs an older version of esdb-raftd, and may keep expired archives or report them as missing until "
-            "you upgrade it",
-            (int)name.len, name.at);
-}
-
 static void warn_of_other_history(const struct es_expiry *x, const char *where, bool is_dry_run) {
     es_warn(
         ES_WARN_MISSING_ARCHIVES,
@@ -75,9 +66,6 @@ static int expire(struct run *run, struct es_expiry *x, struct esdb_error *err) 
     int rc = es_expiry_plan(x, &r->q, err);
     if (rc == 0)
         warn_of_needs(run->db, x, r->dry_run);
-    if (rc == 0 && x->old.len > 0)
-        /* it fails outside a cluster */
-        (void)es_older_nodes(run->db, ES_PEER_PROTOCOL_1_0, warn_of_older_node, NULL, NULL);
     if (rc == 0 && !r->dry_run) /* --strict must refuse a doubtful time or pattern before anything is deleted */
         rc = es_audience_check(es_audience(), err);
     if (rc == 0 && !r->dry_run)

@@ -71,14 +71,7 @@ int cmd_cluster_check_archives(esdb *db, const struct cluster_request *r, bool i
 
     if (r->force)
         return 0;
-    const int requested = request_lists(db, &request, &err);
-
-    if (requested == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
-        es_warn(ES_WARN_OLDER_VERSION,
-                "the running esdb-raftd is too old to tell whether %s has the only copy of an archive; keep "
-                "that node's store until you have checked",
-                node);
-    if (requested < 0) /* without a daemon, the change itself will fail */
+    if (request_lists(db, &request, &err) < 0) /* without a daemon, the change itself will fail */
         return 0;
     for (;; poll(NULL, 0, AGAIN_MS)) {
         const uint64_t waited = es_monotonic_ms() - began;
@@ -125,5 +118,5 @@ int cmd_cluster_await_archives(esdb *db, uint64_t wait_ms, uint64_t answer_ms, s
         if (asks)
             poll(NULL, 0, AGAIN_MS);
     }
-    return rc == ESDB_EUSAGE ? 0 : es_pass_on(err, rc, &why); /* an earlier daemon copies no archives */
+    return es_pass_on(err, rc, &why);
 }

@@ -180,11 +180,6 @@ static int carry_out(esdb *db, char *proposal, struct esdb_error *err) {
     return 0;
 }
 
-/* Returns whether the daemon is of version 0.1, which knows neither probes nor proposals. */
-static bool is_older(esdb *db) {
-    return cmd_cluster_try(db, "nodes", NULL) == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0;
-}
-
 __attribute__((format(printf, 3, 4))) static int propose(esdb *db, uint64_t timeout_ms, const char *format, ...) {
     char question[QUESTION_SIZE];
     va_list args;
@@ -204,10 +199,6 @@ __attribute__((format(printf, 3, 4))) static int propose(esdb *db, uint64_t time
             return 0;
         if ((rc == ESDB_ECONFLICT || rc == ESDB_EUNAVAILABLE) && es_monotonic_ms() < end)
             continue;
-        if (rc == ESDB_EUSAGE && is_older(db)) {
-            cmd_message("the running esdb-raftd is too old for this; upgrade and restart it on every node first");
-            return ES_EXIT_USAGE;
-        }
         if (rc != ESDB_ECONFLICT)
             return cmd_report(rc, &err);
         cmd_message("timed out: this node has not received the latest changes; try again, or run this on the leader");

@@ -71,44 +71,23 @@ static bool parse(const char *text, struct cluster_view *v) {
     return v->count > 0;
 }
 
-int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err) {
-    char *answer = NULL;
-    int rc = esdb_cluster_ask(db, question, &answer, err);
-
-    free(answer);
-    return rc;
-}
-
 static int ask(esdb *db, const char *question, struct cluster_view *out, struct esdb_error *err) {
     char *answer, detailed[16 + QUESTION_SIZE];
-    struct esdb_error why = {0};
 
     snprintf(detailed, sizeof detailed, "detailed %s", question);
-    int rc = esdb_cluster_ask(db, detailed, &answer, &why);
+    int rc = esdb_cluster_ask(db, detailed, &answer, err);
 
-    if (rc == ESDB_EUSAGE) { /* a daemon of version 0.2 knows no findings */
-        why = (struct esdb_error){0};
-        rc = esdb_cluster_ask(db, question, &answer, &why);
-    }
-    if (rc == ESDB_EUSAGE && cmd_cluster_try(db, "leader", NULL) == 0)
-        return es_fail(err, rc, "the running esdb-raftd is too old to probe; upgrade it, or ask on another node");
     if (rc < 0)
-        return es_pass_on(err, rc, &why);
+        return rc;
     if (!parse(answer, out))
         rc = es_fail(err, ESDB_EUNAVAILABLE, "invalid answer from esdb-raftd");
     free(answer);
     return rc;
 }
 
-struct older_search {
-    esdb *db;
-    struct cluster_view *view;
-};
-
 /* An older node cannot report this finding itself. It is a notice, because a rolling upgrade waits for a healthy cluster. */
 static void note_older(void *context, struct esdb_text name) {
-    const struct older_search *s = context;
-    struct cluster_view *v = s->view;
+    struct cluster_view *v = context;
 
     for (struct cluster_node *n = v->nodes; n < v->nodes + v->count; n++) {
         if (!fmt_text_is(name, n->name))
@@ -118,9 +97,8 @@ static void note_older(void *context, struct esdb_text name) {
             return;
         struct cluster_own_finding *f = &n->findings[n->finding_count++];
 
-        *f = (struct cluster_own_finding){.severity = "notice", .kind = "older_version"};
-        snprintf(f->problem, sizeof f->problem, "runs an older version of esdb-raftd%s",
-                 es_older_nodes_danger(s->db, name));
+        *f = (struct cluster_own_finding){
+            .severity = "notice", .kind = "older_version", .problem = "runs an older version of esdb-raftd"};
         snprintf(f->advice, sizeof f->advice,
                  "install this version on %.*s, and restart its esdb-raftd; installing alone restarts nothing",
                  (int)name.len, name.at);
@@ -131,7 +109,7 @@ static int ask_about_all(esdb *db, const char *question, struct cluster_view *ou
     int rc = ask(db, question, out, err);
 
     if (rc == 0) /* the probes are worth showing even if the daemon has stopped since */
-        (void)es_older_nodes(db, ES_PEER_PROTOCOL_CURRENT, note_older, &(struct older_search){db, out}, NULL);
+        (void)es_older_nodes(db, note_older, out, NULL);
     return rc;
 }
 

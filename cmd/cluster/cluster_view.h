@@ -44,10 +44,7 @@ struct cluster_view {
     size_t count;
 };
 
-/* Each returns a code. ESDB_EUSAGE: the store is not replicated, or its daemon is too old to probe. */
-
-/* Returns the code with which the daemon answers a question. */
-int cmd_cluster_try(esdb *db, const char *question, struct esdb_error *err);
+/* Each returns a code. ESDB_EUSAGE: the store is not replicated. */
 
 /* Returns the results of the periodic probes. */
 int cmd_cluster_view(esdb *db, struct cluster_view *out, struct esdb_error *err);

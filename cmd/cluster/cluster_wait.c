@@ -1,7 +1,6 @@
 /* cluster_wait.c: esdb-cluster wait. */
 #include <poll.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "cmd/cluster/cluster_actions.h"
@@ -11,22 +10,10 @@
 #define ROUND_MS 1000u /* for the nodes to answer and to catch up, before everything is asked again */
 #define AGAIN_MS 50
 
-/* A daemon of version 0.1 cannot probe, so its own opinion has to do. */
-static int ask_older(esdb *db, struct esdb_error *err) {
-    char *answer;
-    int rc = esdb_cluster_ask(db, "status json", &answer, err);
-
-    if (rc < 0)
-        return rc;
-    if (!strstr(answer, "\"healthy\":true"))
-        rc = es_fail(err, ESDB_EUNAVAILABLE, "the cluster is not healthy; see esdb-cluster status");
-    free(answer);
-    return rc;
-}
-
 /* Returns 0 if the cluster is healthy. */
 static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err) {
     static struct cluster_examination e = {.scope = CLUSTER_VOTERS};
+    char *leader = NULL;
     esdb *db;
     int rc = esdb_open(path, ESDB_READ, &db, err);
 
@@ -37,17 +24,16 @@ static int ask_health(const char *path, uint64_t left_ms, struct esdb_error *err
     if (rc < 0)
         return rc;
     esdb_set_lock_timeout(db, ROUND_MS); /* briefly: --rejoin may have put another store in the place of this one */
-    if ((rc = cmd_cluster_try(db, "leader", err)) < 0) {
+    rc = esdb_cluster_ask(db, "leader", &leader, err);
+    free(leader);
+    if (rc < 0) {
         esdb_close(db);
         return rc;
     }
     e.timeout_ms = left_ms > ROUND_MS ? left_ms : ROUND_MS;
     e.until = es_monotonic_ms() + (left_ms < ROUND_MS ? left_ms : ROUND_MS);
     rc = cmd_cluster_examine(db, &e, err);
-    if (rc == ESDB_EUSAGE) {
-        *err = (struct esdb_error){0};
-        rc = ask_older(db, err);
-    } else if (rc == 0 && e.verdict != CLUSTER_HEALTHY) {
+    if (rc == 0 && e.verdict != CLUSTER_HEALTHY) {
         bool diagnosed = e.view.trouble[0] && !e.findings[0].advice && e.verdict != CLUSTER_SPLIT_BRAIN;
 
         rc = es_fail(err, ESDB_EUNAVAILABLE, "%s", diagnosed ? e.view.trouble : e.findings[0].problem);

@@ -6,7 +6,6 @@
 #include "cmd/doctor/doctor.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/ops/older_nodes.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/os/spawn.h"
@@ -71,9 +70,7 @@ static void report_older_nodes(struct doctor *d, struct esdb_text result) {
     while (fmt_json_element(&nodes, &node)) {
         if (!fmt_text_is(fmt_json_get(node, "older_version"), "true"))
             continue;
-        const char *name = string_of(node, "node");
-        const char *danger = d->db ? es_older_nodes_danger(d->db, fmt_text(name)) : "";
-        f.text = cmd_doctor_text("%s runs an older version of esdb-raftd%s", name, danger);
+        f.text = cmd_doctor_text("%s runs an older version of esdb-raftd", string_of(node, "node"));
         cmd_doctor_report(d, f);
     }
 }

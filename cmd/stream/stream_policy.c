@@ -10,8 +10,6 @@
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
-#include "libcore/ops/older_nodes.h"
-#include "libcore/ops/own_node.h"
 #include "libcore/retention/policy.h"
 #include "libcore/retention/size_limit.h"
 
@@ -145,12 +143,6 @@ static void warn_of_broader_limits(const struct cmd_stream_request *r, const cha
                        "archive policy");
 }
 
-static void warn_of_older_node(void *context, struct esdb_text name) {
-    (void)context;
-    es_warn(ES_WARN_OLDER_VERSION, "%.*s runs an older version of esdb-raftd" ES_IGNORES_ARCHIVE_POLICIES,
-            (int)name.len, name.at);
-}
-
 static void print_new(struct pattern_limits l) {
     char *absolute = l.directory ? es_resolve_path(l.directory) : NULL;
     if (absolute)
@@ -190,8 +182,6 @@ static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern
     if (rc != 0)
         return cmd_report(rc, &err);
     warn_of_broader_limits(r, pattern, p, all);
-    if (r->archive && es_is_node(db))
-        (void)es_older_nodes(db, ES_PEER_PROTOCOL_1_0, warn_of_older_node, NULL, NULL);
     print_new(l);
     return 0;
 }

@@ -400,12 +400,7 @@ static int ask_for_leader(esdb *db, struct call *c, struct esdb_error *err) {
     if (rc < 0)
         return rc == ESDB_EUNAVAILABLE ? es_fail(err, rc, NOT_RUNNING) : 0;
     rc = ask_once(db, ES_WIRE_IN_TOUCH, c, 0, &answer, &why);
-    if (rc == ESDB_EUSAGE) /* an earlier version */
-        rc = ask_once(db, "leader json", c, 0, &answer, NULL);
-    bool has_none = rc == 0 && strstr(answer, "\"leader\":\"\"");
     free(answer);
-    if (has_none)
-        return es_fail(err, ESDB_EUNAVAILABLE, "there is no leader");
     if (rc != ESDB_EUNAVAILABLE)
         return 0;
     return es_fail(err, rc, "%s", db->daemon < 0 ? "esdb-raftd does not answer" : why.text);

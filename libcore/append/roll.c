@@ -167,8 +167,6 @@ static int roll_replicated(esdb *db, struct esdb_error *err) {
         return es_fail(err, rc, "%s", db->path);
     rc = es_append_remote(db, b, ESDB_USE_RESERVE | ES_ENDS_SEGMENT, &r, err);
     esdb_batch_close(b);
-    if (rc == 0 && r.frame_index == 0)
-        return es_fail(err, ESDB_EUNAVAILABLE, "%s: the leader's esdb-raftd is too old to end a segment", db->path);
     if (rc == 0)
         rc = await_frame(db, r.frame_index, err);
     if (rc == ESDB_PAUSED)

@@ -33,16 +33,6 @@ static int ask_time(esdb *db, struct es_store_clock *c) {
     return 0;
 }
 
-/* A daemon that does not know the question shares this machine's clock. */
-static bool leads_here(esdb *db) {
-    char *answer;
-    if (esdb_cluster_ask(db, "status json", &answer, NULL) < 0)
-        return false;
-    bool leads = strstr(answer, "\"role\":\"leader\"") != NULL;
-    free(answer);
-    return leads;
-}
-
 /* Returns whether the leader's time is known. A daemon that is not running is not waited for. */
 static bool ask_daemon(esdb *db, struct es_store_clock *c, bool waits) {
     int usual_ms = db->lock_timeout_ms, rc;
@@ -56,9 +46,8 @@ static bool ask_daemon(esdb *db, struct es_store_clock *c, bool waits) {
     db->lock_timeout_ms = waits ? ELECTION_MS : ANSWER_MS;
     while ((rc = ask_time(db, c)) == ESDB_EUNAVAILABLE && es_monotonic_ms() < deadline)
         es_sleep_ms(AGAIN_MS);
-    bool is_known = rc == 0 || (rc == ESDB_EUSAGE && leads_here(db));
     db->lock_timeout_ms = usual_ms;
-    return is_known;
+    return rc == 0;
 }
 
 void es_store_clock_read(struct es_store_clock *c, esdb *db, bool waits) {

@@ -18,7 +18,7 @@
 struct es_store_clock {
     bool was_read;
     int64_t ahead_us;   /* of this machine's clock */
-    bool is_unknown;    /* there is no daemon or no leader, or it is too old to tell */
+    bool is_unknown;    /* there is no daemon or no leader */
     uint64_t newest_us; /* then: the time of the newest event, which some leader's clock has reached */
 };
 

@@ -77,7 +77,7 @@ bool es_census_is_fresh(const struct es_census *c, uint64_t request) {
 }
 
 /* Has all nodes list their archives, and waits for those that respond. A node lists them between copies, which takes long on a slow
- * disk, and its older list may lack an archive that it has. ESDB_EUSAGE: the local daemon is too old. */
+ * disk, and its older list may lack an archive that it has. */
 static int take_census(esdb *db, bool is_probe, struct es_census *c, struct esdb_error *err) {
     const struct es_wait wait = {.began_ms = es_monotonic_ms(),
                                  .limit_ms = is_probe ? PROBE_MS : PATIENCE_MS,
@@ -204,28 +204,15 @@ static int fail_not_spread(const struct wait *w, struct esdb_error *err) {
     return es_fail(err, ESDB_EUNAVAILABLE, "%s: %s: %.*s", what, n->name, (int)n->trouble.len, n->trouble.at);
 }
 
-static void warn_not_spread(void) {
-    es_warn(ES_WARN_OLDER_VERSION,
-            "no majority of the voters has the new archives; they are copied once the nodes run this "
-            "version of esdb-raftd");
-}
-
 static int await_majority(esdb *db, struct esdb_text keys, struct wait *w, struct esdb_error *err) {
     struct esdb_error why = {0};
     size_t holders, majority;
     do {
         int rc = ask(db, "archives offer", &w->census, &why);
-        if (rc == ESDB_EUSAGE) {
-            warn_not_spread();
-            return 0;
-        }
         if (rc < 0 || (rc = count_holders(db, keys, w, &holders, &why)) < 0)
             return es_pass_on(err, rc, &why);
-        if (holders >= count_needed(&w->census, &majority)) {
-            if (holders < majority)
-                warn_not_spread();
+        if (holders >= count_needed(&w->census, &majority))
             return 0;
-        }
     } while (goes_on(db, w));
     return fail_not_spread(w, err);
 }
@@ -283,28 +270,6 @@ static int await_all(esdb *db, struct wait *w, struct esdb_error *err) {
     }
 }
 
-/* An earlier daemon does not know what the other nodes have. */
-static int check_all_here(esdb *db, struct esdb_error *err) {
-    struct es_archive_rules rules;
-    struct es_coverage here = {0};
-    struct es_buffer keys = {0};
-    struct es_archive_entry first;
-    int rc = es_archive_rules_load(db, &rules, err);
-    if (rc == 0)
-        rc = es_key_list_of_store(db, &keys, err);
-    if (rc == 0)
-        rc = es_coverage_add(&here, db, es_buffer_text(&keys), err);
-    if (rc == 0 && rules.notes.places.len == 0)
-        rc = es_coverage_find_missing(&here, &rules, &first, err);
-    if (rc == 1)
-        rc = es_fail(err, ESDB_EINCOMPLETE, "not examined: archives on other nodes, such as %.200s; erase there, too",
-                     first.key);
-    es_buffer_release(&keys);
-    es_coverage_release(&here);
-    es_archive_rules_release(&rules);
-    return rc;
-}
-
 int es_archives_gather(esdb *db, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct wait w = {0};
@@ -313,10 +278,7 @@ int es_archives_gather(esdb *db, struct esdb_error *err) {
     if (rc < 0 || !exist)
         return rc;
     rc = take_census(db, false, &w.census, &why);
-    if (rc == ESDB_EUSAGE)
-        rc = check_all_here(db, err);
-    else
-        rc = rc == 0 ? await_all(db, &w, err) : es_pass_on(err, rc, &why);
+    rc = rc == 0 ? await_all(db, &w, err) : es_pass_on(err, rc, &why);
     es_census_release(&w.census);
     return rc;
 }

@@ -50,7 +50,6 @@ static const struct {
     [ES_WARN_BACKLOG] = {"backlog", .doubts_result = false},
     [ES_WARN_CLOCK] = {"clock", .doubts_result = false},
     [ES_WARN_IGNORED_OPTION] = {"ignored-option", .doubts_result = false},
-    [ES_WARN_OLDER_VERSION] = {"older-version", .doubts_result = false},
     [ES_WARN_VOLATILE_ARCHIVES] = {"volatile-archives", .doubts_result = false},
     [ES_WARN_TABLE_TITLE] = {"table-title", .doubts_result = false},
     [ES_WARN_REMAINING_COPIES] = {"remaining-copies", .doubts_result = false},

@@ -3,7 +3,6 @@
 #ifndef ES_REPLICA_PEER_PROTOCOL_H
 #define ES_REPLICA_PEER_PROTOCOL_H
 
-#define ES_PEER_PROTOCOL_1_0 6u /* the first release that knows archive policies and the expiry of archives */
 #define ES_PEER_PROTOCOL_CURRENT 11u
 
 #endif

@@ -11,7 +11,7 @@
 #define POLL_MS 50
 #define NEGLIGIBLE_PART 16 /* of the free space: the records of the file system grow and shrink too */
 
-/* A daemon that is not running has no files open. One of release 1.0 or earlier does not know the question. */
+/* A daemon that is not running has no files open. */
 static bool daemon_may_hold_files(esdb *db) {
     char *answer = NULL;
     es_close(&db->daemon);

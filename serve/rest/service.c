@@ -15,20 +15,6 @@
 
 /* ---- health ---- */
 
-/* Returns whether a daemon of version 0.2 is ready, given the results of its probes (replicate/health/survey.c). As at
- * its /health/ready, a read of the store counts against it only after it has failed repeatedly. */
-static bool shows_ready(const char *nodes) {
-    char self[64], leader[64], name[64], state[16], condition[24];
-
-    if (sscanf(nodes, "%63s %63s", self, leader) != 2 || strcmp(leader, "-") == 0)
-        return false;
-    while ((nodes = strchr(nodes, '\n')) != NULL &&
-           sscanf(++nodes, "%63s %*s %15s %*s %23s", name, state, condition) == 3)
-        if (strcmp(name, self) == 0)
-            return es_has_word("healthy suspect", state) && es_has_word("ok disk_full stalled unreadable", condition);
-    return false;
-}
-
 /* These return 0 if all is well, and ESDB_EUSAGE if the store is not replicated. */
 
 static int ask_about_cluster(esdb *db) {
@@ -36,18 +22,7 @@ static int ask_about_cluster(esdb *db) {
 }
 
 static int ask_about_node(esdb *db) {
-    char *nodes = NULL;
-    int rc = sv_ask_daemon(db, "ready", HEALTH_MS);
-
-    if (rc != ESDB_EUSAGE)
-        return rc;
-    esdb_set_lock_timeout(db, HEALTH_MS);
-    rc = esdb_cluster_ask(db, "nodes", &nodes, NULL);
-    esdb_set_lock_timeout(db, HTTP_LOCK_MS);
-    if (rc == 0 && !shows_ready(nodes))
-        rc = ESDB_EUNAVAILABLE;
-    free(nodes);
-    return rc == ESDB_EUSAGE ? ask_about_cluster(db) : rc; /* version 0.1 has no other opinion */
+    return sv_ask_daemon(db, "ready", HEALTH_MS);
 }
 
 /* On a node, the daemon decides: it heals segments while the node goes on serving. */

@@ -76,7 +76,7 @@ teardown() { cluster_stop; }
 }
 
 @test "a node that runs an older version is named" {
-    needs_release 0.3.0 esdb-raftd
+    needs_release 1.5.0 esdb-raftd
     cluster_configure a b
     start_node a --bootstrap
     PATH=$OLD:$PATH start_node b
