@@ -109,17 +109,16 @@ static void add_divergence(struct cluster_examination *e, const struct cluster_n
     f->frame = frame;
 }
 
-/* If each log is the beginning of the longest one, all agree. A node of version 0.1 reports a frame only if it is the
- * same as here, so it needs no comparison. */
+/* If each log is the beginning of the longest one, all agree. */
 static void compare_logs(struct cluster_examination *e) {
     const struct cluster_node *longest = NULL, *end = e->view.nodes + e->view.count;
     uint64_t at;
 
     for (const struct cluster_node *n = e->view.nodes; n < end; n++)
-        if (!n->older && (!longest || n->index > longest->index))
+        if (!longest || n->index > longest->index)
             longest = n;
     for (const struct cluster_node *n = e->view.nodes; n < end; n++) {
-        if (n->older || n->index == 0 || n == longest)
+        if (n->index == 0 || n == longest)
             continue;
         enum comparison c = compare(e, n, longest, n->index, n->index, &at);
 
@@ -138,8 +137,8 @@ static void compare_leaders(struct cluster_examination *e) {
     const struct cluster_node *end = e->view.nodes + e->view.count;
 
     for (const struct cluster_node *a = e->view.nodes; a < end; a++)
-        for (const struct cluster_node *b = a + 1; a->leads && !a->older && b < end; b++)
-            if (b->leads && !b->older && a->term == b->term) {
+        for (const struct cluster_node *b = a + 1; a->leads && b < end; b++)
+            if (b->leads && a->term == b->term) {
                 add(e, CLUSTER_SPLIT_BRAIN, "two_leaders", a->name, "both %s and %s are leaders in term %" PRIu64,
                     a->name, b->name, a->term)
                     ->other = b->name;
@@ -176,8 +175,7 @@ static uint64_t catch_up(const struct cluster_examination *e, const struct clust
 
     for (int pause = 0; has < e->committed && (pause == 0 || es_monotonic_ms() < e->until); pause = AGAIN_MS) {
         poll(NULL, 0, pause);
-        if (cmd_cluster_probe(e->db, e->timeout_ms, n->name, n->older ? e->committed : 0, &now, NULL) == 0 &&
-            now.committed > has)
+        if (cmd_cluster_probe(e->db, e->timeout_ms, n->name, 0, &now, NULL) == 0 && now.committed > has)
             has = now.committed;
     }
     return has;

@@ -69,8 +69,7 @@ static void put_health(struct cmd_out *out, const struct cluster_node *n) {
     cmd_out_color(out, CMD_PLAIN);
     cmd_out_text(out, " ");
     if (healthy)
-        cmd_out_printf(out, "%s, commit %" PRIu64 "%s", n->leads ? "leader" : "follower", n->committed,
-                       n->older ? " or later (older version)" : "");
+        cmd_out_printf(out, "%s, commit %" PRIu64, n->leads ? "leader" : "follower", n->committed);
     else
         cmd_out_plain(out, fmt_text(n->problem));
     if (n->failures > 0)

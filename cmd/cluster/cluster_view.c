@@ -18,16 +18,15 @@ static void take_rest(const char *at, char out[CLUSTER_TEXT_SIZE]) {
 }
 
 static bool parse_node(const char *line, struct cluster_node *n) {
-    int leads, older, used;
+    int leads, used;
 
     if (sscanf(line,
-               "%63s %15s %15s %" SCNu64 " %23s %d %d %" SCNx64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNx64 "%n",
-               n->name, n->membership, n->state, &n->failures, n->condition, &leads, &older, &n->incarnation, &n->term,
-               &n->committed, &n->index, &n->checksum, &used) != 12)
+               "%63s %15s %15s %" SCNu64 " %23s %d %*d %" SCNx64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNx64 "%n",
+               n->name, n->membership, n->state, &n->failures, n->condition, &leads, &n->incarnation, &n->term,
+               &n->committed, &n->index, &n->checksum, &used) != 11)
         return false;
     n->leads = leads;
-    n->older = older;
-    n->is_outdated = older;
+    n->is_outdated = false;
     n->finding_count = 0;
     take_rest(line + used, n->problem);
     return true;

@@ -27,7 +27,6 @@ struct cluster_node {
     char problem[CLUSTER_TEXT_SIZE]; /* the condition for people, to follow the name */
     uint64_t failures;
     bool leads;
-    bool older;       /* version 0.1: no term, and `committed` is a lower bound */
     bool is_outdated; /* it is known to run any earlier version */
     uint64_t incarnation, term, committed;
     uint64_t index, checksum;                                      /* of a committed frame; index 0: none */

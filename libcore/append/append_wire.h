@@ -12,10 +12,9 @@
  *            84 u32 bytes of stream_id   88 text, stream_id;
  *                                       streams: u64 first_version, u64 last_version, u32 length, name
  *
- * Conditions (condition.h) travel as expectations that no stream can meet, so that a daemon that does not know them
- * forwards them, and as a leader answers with a conflict: it would close the connection of a peer for anything that it
- * cannot decode. Each has the version INT64_MAX, and a name of "$seen:" and up to 240 hexadecimal digits. Together, the
- * digits are u64 searched (struct esdb_batch) and the text of the conditions.
+ * Conditions (condition.h) travel as expectations that no stream can meet. Each has the version INT64_MAX, and a name of
+ * "$seen:" and up to 240 hexadecimal digits. Together, the digits are u64 searched (struct esdb_batch) and the text of the
+ * conditions.
  */
 #ifndef ES_APPEND_WIRE_H
 #define ES_APPEND_WIRE_H

@@ -249,16 +249,6 @@ static bool busy_again(esdb *db, uint64_t deadline, unsigned *pause_ms) {
     return true;
 }
 
-/* A leader that does not know conditions reports a conflict (append_wire.h), on which the caller would retry forever. */
-static int refuse_unchecked(const esdb *db, int rc, struct esdb_error *why) {
-    if (rc != ESDB_ECONFLICT || !fmt_begins(why->stream_id, ES_WIRE_SEEN_PREFIX))
-        return rc;
-    *why = (struct esdb_error){0};
-    return es_fail(why, ESDB_EUSAGE,
-                   "%s: the leader's version of esdb-raftd cannot check conditions; upgrade it. Nothing was written",
-                   db->path);
-}
-
 /* Sends the batch to the daemon. Repeats the request if the daemon goes away before it answers, and in a long wait:
  * because of their ids, events are written only once. */
 int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
@@ -272,7 +262,7 @@ int es_append_remote(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receip
         struct esdb_error why = {0};
         bool gone = false, repeated = unknown.code != 0;
         r.timeout_ms = time_left_ms(&c, now);
-        int rc = refuse_unchecked(db, try_once(db, &r, b, &c, &gone, out, &why), &why);
+        int rc = try_once(db, &r, b, &c, &gone, out, &why);
         if (rc == ES_WIRE_BUSY && busy_again(db, c.deadline, &pause_ms))
             continue;
         if (rc == ES_WIRE_BUSY)

@@ -8,8 +8,7 @@
 #include "libcore/esdb.h"
 #include "libcore/index/time_search.h"
 
-/* The question for the daemon. The answer is epoch_us in decimal; ESDB_EUNAVAILABLE: ask again; ESDB_ENOTFOUND: the
- * leader is too old to tell. */
+/* The question for the daemon. The answer is epoch_us in decimal; ESDB_EUNAVAILABLE: ask again. */
 #define ES_CLOCK_QUESTION "time"
 
 /* ---- the leader's clock ---- */

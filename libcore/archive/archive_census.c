@@ -155,28 +155,24 @@ static bool goes_on(const esdb *db, struct wait *w) {
     return true;
 }
 
-/* Voters that run an earlier version cannot have copies. If they are needed for a majority, all others must do. */
-static size_t count_needed(const struct es_census *c, size_t *majority) {
-    size_t voters = 0, older = 0;
-    for (const struct es_census_node *n = c->nodes; n < c->nodes + c->count; n++) {
+static size_t majority_of(const struct es_census *c) {
+    size_t voters = 0;
+    for (const struct es_census_node *n = c->nodes; n < c->nodes + c->count; n++)
         voters += n->votes;
-        older += n->votes && n->state == ES_CENSUS_OLDER;
-    }
-    *majority = voters / 2 + 1;
-    return voters - older < *majority ? voters - older : *majority;
+    return voters / 2 + 1;
 }
 
 /* Counts the voters that have the archives in a key list. */
 static int count_holders(esdb *db, struct esdb_text keys, struct wait *w, size_t *holders, struct esdb_error *err) {
     const struct es_census *c = &w->census;
     struct es_archive_rules rules;
-    size_t able = 0, majority;
+    size_t able = 0;
     int rc = es_archive_rules_load(db, &rules, err);
     *holders = w->lacking = 0;
     w->stuck = NULL;
     for (const struct es_census_node *n = c->nodes; rc == 0 && n < c->nodes + c->count; n++) {
         struct es_coverage has = {0};
-        if (!n->votes || n->state == ES_CENSUS_OLDER)
+        if (!n->votes)
             continue;
         rc = es_coverage_add(&has, db, n->keys, err);
         size_t lacking = strcmp(n->name, c->self) == 0 ? 0 : es_coverage_count_lacking(&has, &rules, keys, false, NULL);
@@ -188,7 +184,7 @@ static int count_holders(esdb *db, struct esdb_text keys, struct wait *w, size_t
         else
             able++;
     }
-    if (able >= count_needed(c, &majority))
+    if (able >= majority_of(c))
         w->stuck = NULL;
     es_archive_rules_release(&rules);
     return rc;
@@ -206,12 +202,12 @@ static int fail_not_spread(const struct wait *w, struct esdb_error *err) {
 
 static int await_majority(esdb *db, struct esdb_text keys, struct wait *w, struct esdb_error *err) {
     struct esdb_error why = {0};
-    size_t holders, majority;
+    size_t holders;
     do {
         int rc = ask(db, "archives offer", &w->census, &why);
         if (rc < 0 || (rc = count_holders(db, keys, w, &holders, &why)) < 0)
             return es_pass_on(err, rc, &why);
-        if (holders >= count_needed(&w->census, &majority))
+        if (holders >= majority_of(&w->census))
             return 0;
     } while (goes_on(db, w));
     return fail_not_spread(w, err);

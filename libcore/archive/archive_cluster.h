@@ -106,10 +106,9 @@ int es_archive_accept(esdb *db, const struct es_archive_entry *e, int fd, uint64
 /* The daemon answers "archives", "archives refresh" and "archives offer" with a line "SELF REQUEST BYTES", and for each
  * member a line "NAME VOTES LEAVES STATE ANSWERED TROUBLE" and its key list. See replicate/archives/archives.c. */
 enum es_census_state {
-    ES_CENSUS_SILENT,  /* it does not respond, or cannot list its archives */
-    ES_CENSUS_OLDER,   /* its daemon does not copy archives */
-    ES_CENSUS_AWAITED, /* its list has not arrived yet */
-    ES_CENSUS_LISTED,
+    ES_CENSUS_SILENT = 0,  /* it does not respond, or cannot list its archives */
+    ES_CENSUS_AWAITED = 2, /* its list has not arrived yet */
+    ES_CENSUS_LISTED = 3,
 };
 
 struct es_census_node {

@@ -96,8 +96,7 @@ static int judge_missing(const struct es_census *c, const struct es_archive_rule
     if (missing != 1)
         return missing;
     if (n->state != ES_CENSUS_LISTED && !were_all_found(c, &r->notes))
-        describe(out, ES_RISK_UNKNOWN, "%s, and may have the only copy of the archive %.200s",
-                 n->state == ES_CENSUS_OLDER ? "runs an earlier version" : "does not answer", first.key);
+        describe(out, ES_RISK_UNKNOWN, "does not answer, and may have the only copy of the archive %.200s", first.key);
     judge_places(c, &r->notes, n->name, out);
     return 0;
 }

@@ -3,6 +3,7 @@
 #ifndef ES_REPLICA_PEER_PROTOCOL_H
 #define ES_REPLICA_PEER_PROTOCOL_H
 
-#define ES_PEER_PROTOCOL_CURRENT 11u
+#define ES_PEER_PROTOCOL_OLDEST 11u /* that of esdb 1.5 */
+#define ES_PEER_PROTOCOL_CURRENT 12u
 
 #endif

@@ -1,5 +1,5 @@
 /* size_limit.c: a size limit is stored beside the policy of its pattern, in "$meta:$policy:PATTERN". It has an event type
- * of its own, which earlier versions pass over when they look for the policy, and which they keep like all of that stream. */
+ * of its own. */
 #include "libcore/retention/size_limit.h"
 
 #include <errno.h>

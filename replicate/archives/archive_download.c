@@ -43,8 +43,7 @@ static bool send_request(const struct rd_download *d, struct rd_net *net) {
 bool rd_download_serve(struct rd_download *d, const struct rd_members *m) {
     uv_mutex_lock(&d->lock);
     if (d->state == RD_DOWNLOAD_WANTED || d->state == RD_DOWNLOAD_ASKED) {
-        bool waits = rd_peer_responds(m, d->peer) && rd_net_version(m->net, d->peer) >= RD_VERSION_UPKEEP &&
-                     (d->state == RD_DOWNLOAD_ASKED || send_request(d, m->net));
+        bool waits = rd_peer_responds(m, d->peer) && (d->state == RD_DOWNLOAD_ASKED || send_request(d, m->net));
         d->state = waits ? RD_DOWNLOAD_ASKED : RD_DOWNLOAD_FAILED;
         if (!waits)
             uv_cond_signal(&d->answered);

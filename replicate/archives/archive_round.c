@@ -417,7 +417,6 @@ static int check_node(const struct work *w, const struct es_census *census, cons
     return rc;
 }
 
-/* Nodes of an earlier version get no copies, and so are not expected to have any. */
 static void check_completeness(struct work *w) {
     struct rd_round *r = w->round;
     struct rd_completeness *c = &r->completeness;
@@ -430,7 +429,7 @@ static void check_completeness(struct work *w) {
         if (!r->peers[i].is_member)
             continue;
         assert(n < census.nodes + census.count); /* the census has the members, in the same order */
-        if (n->state != ES_CENSUS_OLDER && (n->votes || i == r->self) && check_node(w, &census, n, &c->why) < 0)
+        if ((n->votes || i == r->self) && check_node(w, &census, n, &c->why) < 0)
             c->node = i;
         n++;
     }

@@ -18,7 +18,7 @@ void rd_archive_server_init(struct rd_archive_server *s, struct rd_members *m) {
 }
 
 static void send_and_release(const struct rd_archive_server *s, size_t peer, struct es_buffer *message) {
-    if (es_buffer_check(message) == 0 && rd_net_version(s->members->net, peer) >= RD_VERSION_UPKEEP)
+    if (es_buffer_check(message) == 0)
         rd_net_send_bytes(s->members->net, peer, message->at, message->len);
     es_buffer_release(message);
 }

@@ -71,8 +71,6 @@ static enum es_census_state state_of(const struct rd_archives *a, size_t i) {
     const struct peer *p = &a->peers[i];
     if (!rd_peer_responds(m, i) || (has_status(a, i) && (p->status.flags & RD_ARCHIVES_FAILING)))
         return ES_CENSUS_SILENT;
-    if (i != m->book.self && rd_net_version(m->net, i) < RD_VERSION_UPKEEP)
-        return ES_CENSUS_OLDER;
     if (!has_status(a, i) || !(p->status.flags & RD_ARCHIVES_LISTED) || p->status.digest != p->list.digest)
         return ES_CENSUS_AWAITED;
     return ES_CENSUS_LISTED;
@@ -105,7 +103,7 @@ static void send_statuses(struct rd_archives *a) {
         status.flags |= RD_ARCHIVES_OFFERED;
     for (size_t i = 0; i < m->book.count; i++) {
         struct peer *p = &a->peers[i];
-        if (i == m->book.self || rd_net_version(m->net, i) < RD_VERSION_UPKEEP || !rd_is_trusted(m, i)) {
+        if (i == m->book.self || !rd_net_is_up(m->net, i) || !rd_is_trusted(m, i)) {
             p->sent = 0;
             continue;
         }
@@ -339,14 +337,10 @@ static int answer_lists(struct rd_archives *a, struct es_buffer *out) {
     return es_buffer_check(out);
 }
 
-/* An earlier version neither copies archives nor, as the leader, waits for that. */
-static const char *verdict_word(const struct rd_archives *a, const struct es_archive_risk *risk) {
-    if (risk->kind != ES_RISK_NOT_COPIED)
-        return risk->kind == ES_RISK_NONE ? "safe" : "unsafe";
-    for (size_t i = 0; i < a->members->book.count; i++)
-        if (state_of(a, i) == ES_CENSUS_OLDER)
-            return "unsafe";
-    return "copying";
+static const char *verdict_word(const struct es_archive_risk *risk) {
+    if (risk->kind == ES_RISK_NOT_COPIED)
+        return "copying";
+    return risk->kind == ES_RISK_NONE ? "safe" : "unsafe";
 }
 
 static int answer_risk(struct rd_archives *a, const char *arguments, struct es_buffer *out) {
@@ -364,7 +358,7 @@ static int answer_risk(struct rd_archives *a, const char *arguments, struct es_b
         es_buffer_add_string(out, is_known ? v->failure.text : "this node has not listed its archives yet");
         return ESDB_EUNAVAILABLE;
     }
-    es_buffer_printf(out, "%s %d\n", verdict_word(a, &v->risk), v->is_fresh);
+    es_buffer_printf(out, "%s %d\n", verdict_word(&v->risk), v->is_fresh);
     if (v->risk.kind != ES_RISK_NONE)
         es_buffer_printf(out, "%s\n%s\n", v->risk.text, v->risk.advice);
     return es_buffer_check(out);

@@ -77,8 +77,7 @@ static void send_statement(struct rd_founding *f) {
     memcpy(head + 16, f->self->nonce, NONCE_SIZE);
     memcpy(head + 32, f->self->agreed, PROPOSAL_SIZE);
     for (size_t peer = 0; peer < f->members->book.count; peer++)
-        if (rd_net_version(f->members->net, peer) >= RD_VERSION_MEMBERS)
-            rd_net_send(f->members->net, peer, parts, 2);
+        rd_net_send(f->members->net, peer, parts, 2);
     f->sent_at = es_monotonic_ms();
 }
 

@@ -21,7 +21,8 @@ const char *rd_state_word(enum rd_state s) {
 
 /* ---- lag ---- */
 
-uint64_t rd_health_settled(const struct rd_health *h) {
+/* Returns what was committed here one to two seconds ago. A node that has this much does not count as lagging. */
+static uint64_t settled(const struct rd_health *h) {
     return h->sampled_at ? h->samples[0] : rep_committed(h->host->driver);
 }
 
@@ -154,7 +155,7 @@ static bool is_behind(const struct rd_health *h, const struct rep_server *s, str
         return false;
     if (at < h->members->book.count && rd_peer_is_silent(h->members, at))
         return rd_diagnose(out, "a node is not responding: %s", s->address);
-    if (!rep_match(h->host->driver, s->id, &match) || match < rd_health_settled(h))
+    if (!rep_match(h->host->driver, s->id, &match) || match < settled(h))
         return rd_diagnose(out, "a node lags behind: %s", s->address);
     return false;
 }

@@ -29,8 +29,6 @@ bool rd_survey_is_question(const char *question);
 void rd_survey_add(struct rd_health *h, struct rd_client *client, const char *question);
 void rd_survey_forget(struct rd_health *h, struct rd_client *client);
 
-/* Returns what was committed here one to two seconds ago. A node that has this much does not count as lagging. */
-uint64_t rd_health_settled(const struct rd_health *h);
 /* Returns whether this node lacks frames that another one had committed a second ago, or has not caught up with a
  * leader since it started. */
 bool rd_health_is_behind(const struct rd_health *h);

@@ -3,7 +3,7 @@
  *   RD_REPORT   8 u64 number   16 u32 condition   20 u32 flags; bit 0: it leads   24 u64 incarnation   32 u64 term
  *              40 u64 committed index   48 u64 index and 56 u64 checksum of the frame   64 text of an error
  *
- * RD_REPORT_FINDINGS takes its place if the node has findings and the receiver speaks protocol 3. It is the same, but
+ * RD_REPORT_FINDINGS takes its place if the node has findings. It is the same, but
  * a zero byte ends the text of the error. Then follow the findings, the gravest first, each as a u8 severity, and its
  * word, problem and advice, which also end with zero bytes. */
 #include "replicate/health/report.h"
@@ -18,9 +18,8 @@ static unsigned char *put_string(unsigned char *at, const char *text) {
     return at + size;
 }
 
-size_t rd_report_encode(const struct rd_report *r, uint64_t number, bool with_findings,
-                        unsigned char out[RD_REPORT_SIZE_MAX]) {
-    size_t count = with_findings ? r->findings.count : 0;
+size_t rd_report_encode(const struct rd_report *r, uint64_t number, unsigned char out[RD_REPORT_SIZE_MAX]) {
+    size_t count = r->findings.count;
     unsigned char *at = put_string(out + RD_REPORT_HEAD, r->error);
     for (const struct rd_finding *f = r->findings.at; f < r->findings.at + count; f++) {
         *at++ = (unsigned char)f->severity;

@@ -31,7 +31,6 @@ enum rd_condition {
 struct rd_report {
     enum rd_condition condition;
     bool leads;
-    bool older; /* it speaks protocol 1: the term is unknown, and `committed` is only a lower bound */
     uint64_t incarnation, term, committed;
     /* A committed frame, whose checksum covers all frames before it: the one that was asked for or, if that was
      * scavenged, the next one that has kept its checksum. Index 0: none. */
@@ -40,9 +39,8 @@ struct rd_report {
     struct rd_findings findings;
 };
 
-/* Returns the length of the message. with_findings: the receiver understands them. */
-size_t rd_report_encode(const struct rd_report *r, uint64_t number, bool with_findings,
-                        unsigned char out[RD_REPORT_SIZE_MAX]);
+/* Returns the length of the message. */
+size_t rd_report_encode(const struct rd_report *r, uint64_t number, unsigned char out[RD_REPORT_SIZE_MAX]);
 /* Returns whether a message of the type RD_REPORT or RD_REPORT_FINDINGS is valid. */
 bool rd_report_decode(const unsigned char *bytes, size_t len, struct rd_report *out);
 

@@ -176,12 +176,6 @@ static int transfer(struct rd_members *m, const char *name, struct es_buffer *ou
         return ESDB_EUNAVAILABLE;
     }
     size_t leader = rd_member_peer(m, m->host->leader);
-    if (!m->host->leads && rd_net_is_up(m->net, leader) &&
-        rd_net_version(m->net, leader) < RD_VERSION_MEMBERS) { /* it would close the connection */
-        es_buffer_printf(out, "the leader, %s, runs an earlier version; run this command there",
-                         m->book.nodes[leader].name);
-        return ESDB_EUNAVAILABLE;
-    }
     if (m->host->leads ? rd_transfer(m, s->id) == 0 : rd_net_send_number(m->net, leader, RD_TRANSFER, s->id))
         return 0;
     es_buffer_printf(out, "cannot transfer leadership now: %s",
@@ -189,7 +183,7 @@ static int transfer(struct rd_members *m, const char *name, struct es_buffer *ou
     return ESDB_EUNAVAILABLE;
 }
 
-/* For esdb-httpd, callers of esdb_cluster_ask, and the tools of version 0.1. */
+/* For esdb-httpd and callers of esdb_cluster_ask. */
 static int answer_health(const struct rd_health *h, struct es_buffer *out) {
     struct rd_diagnosis why = {""};
     bool unhealthy = rd_is_unhealthy(h, &why);

@@ -7,9 +7,10 @@
  * The answer, which cmd/cluster/cluster_view.c parses, is a line about this node and then a line for each node:
  *
  *   NAME LEADER TERM VOTERS TROUBLE...       LEADER is - if there is none
- *   NAME MEMBERSHIP STATE FAILURES CONDITION LEADS OLDER INCARNATION TERM COMMITTED INDEX CHECKSUM PROBLEM...
+ *   NAME MEMBERSHIP STATE FAILURES CONDITION LEADS 0 INCARNATION TERM COMMITTED INDEX CHECKSUM PROBLEM...
  *
- * If nothing else is wrong with a node, its condition is its gravest finding, so that older tools show that. With
+ * The tools of 1.5 expect the column that is always 0.
+ * If nothing else is wrong with a node, its condition is its gravest finding. With
  * "detailed " before the question, each node is followed by a line for each finding, with a tab before each field:
  *
  *   SEVERITY WORD PROBLEM... ADVICE... */
@@ -95,9 +96,9 @@ static void add_node(const struct rd_health *h, size_t peer, const struct rd_rep
         text = gravest->problem;
     }
     es_buffer_printf(
-        out, "%s %s %s %" PRIu64 " %s %d %d %" PRIx64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIx64 " %s%s%s", name,
-        membership(h->members, name), rd_state_word(n->state), n->failures, word, r->leads, r->older, r->incarnation,
-        r->term, r->committed, r->index, r->checksum, text, r->error[0] ? ": " : "", r->error);
+        out, "%s %s %s %" PRIu64 " %s %d 0 %" PRIx64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIx64 " %s%s%s", name,
+        membership(h->members, name), rd_state_word(n->state), n->failures, word, r->leads, r->incarnation, r->term,
+        r->committed, r->index, r->checksum, text, r->error[0] ? ": " : "", r->error);
     end_line(out, from);
     if (detailed)
         add_findings(&r->findings, out);

@@ -4,8 +4,8 @@
  *   ClusterFormed            all configured nodes have become voters. Clients wait for that once, but not when nodes
  *                            are replaced or added later
  *
- * Version 0.1 knows only those. The others carry records of the roster (roster.h), and the first of them finalizes the
- * upgrade. ClusterFormed carries them too if no node runs that version.
+ * Version 0.1 wrote only those. The others carry records of the roster (roster.h), and the first of them finalizes the
+ * upgrade. ClusterFormed carries them too, unless that version wrote it.
  *
  *   ClusterFinalized, ClusterRecovered                                   all records
  *   NodeInvited, InvitationRevoked, NodeJoined, ReplacementRequested     one record
@@ -16,8 +16,8 @@
  *   HistoryRestored          {"position":N}
  *
  * Records are appended with an expected version, so each is based on all earlier ones. Events of earlier incarnations
- * came with a backup or a recovery, and describe another cluster: its keys and addresses are ignored. As in version 0.1,
- * its removed names stay removed, because configurations may still list them. */
+ * came with a backup or a recovery, and describe another cluster: its keys and addresses are ignored. Its
+ * removed names stay removed, because configurations may still list them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -127,7 +127,7 @@ bool rd_cluster_events_read(struct rd_members *m) {
     while ((rc = esdb_cursor_next(c, &e, NULL)) == 0 && take_event(m, &e, &changed))
         continue;
     esdb_cursor_close(c);
-    if (!w->has_proofs) /* this also closes the node's store to earlier versions */
+    if (!w->has_proofs) /* this also requires proofs in the node's store.yaml */
         (void)es_has_proofs(w->db, &w->has_proofs, NULL);
     if (changed && m->net)
         rd_contacts_changed(m);
@@ -193,12 +193,6 @@ static void record_roster(struct rd_members *m, const char *type, const char *id
 }
 
 void rd_cluster_events_record_formed(struct rd_members *m) {
-    for (size_t i = 0; i < m->book.count; i++) {
-        if (i == m->book.self || rd_is_removed(m, m->book.nodes[i].name) || m->peers[i].version >= RD_VERSION_MEMBERS)
-            continue;
-        record(m, "ClusterFormed", "formed", &(struct es_buffer){0}, ESDB_ANY);
-        return;
-    }
     record_roster(m, "ClusterFormed", "formed");
 }
 

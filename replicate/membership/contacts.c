@@ -207,7 +207,7 @@ void rd_contacts_send(struct rd_members *m, size_t peer) {
     unsigned char head[REP_MESSAGE_HEAD] = {0};
     struct es_buffer text = {0};
     struct rd_roster roster;
-    if (!m->roster.finalized || rd_net_version(m->net, peer) < RD_VERSION_MEMBERS)
+    if (!m->roster.finalized || !rd_net_is_up(m->net, peer))
         return;
     rd_contacts_roster(m, &roster);
     es_put_object(&text, NULL);

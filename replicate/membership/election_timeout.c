@@ -2,15 +2,13 @@
  * (raft/slow_disk.h). A node's own disk is not enough to go by: a fast candidate would begin one term after another while a
  * slow voter is still saving its first vote, and a fast leader would step down while its followers begin a segment. */
 #include "replicate/membership/members.h"
-#include "replicate/net/handshake.h"
 
 #define TELL_MS 250u
 
 void rd_sync_time_tell(struct rd_members *m) {
     m->sync_time.told_at = es_monotonic_ms();
     for (size_t i = 0; i < m->book.count; i++)
-        if (rd_net_version(m->net, i) >= RD_VERSION_SYNC_TIME)
-            rd_net_send_number(m->net, i, RD_SYNC_TIME, rep_expected_sync_ms(&m->host->disk.times));
+        rd_net_send_number(m->net, i, RD_SYNC_TIME, rep_expected_sync_ms(&m->host->disk.times));
 }
 
 const char *rd_sync_time_take(struct rd_members *m, const struct rd_message *in) {

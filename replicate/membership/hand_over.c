@@ -18,7 +18,7 @@ static void tell_leader(struct rd_members *m) {
     size_t leader = rd_member_peer(m, m->host->leader);
     bool can_write = rd_disk_can_write(m->host);
     uint64_t now = es_monotonic_ms();
-    if (!rd_net_is_up(m->net, leader) || rd_net_version(m->net, leader) < RD_VERSION_UPKEEP)
+    if (!rd_net_is_up(m->net, leader))
         return;
     if (can_write == h->told_can_write && m->host->term == h->told_term && now - h->told_at < TELL_MS)
         return;
@@ -45,14 +45,8 @@ static bool has_caught_up(const struct rd_members *m, const struct rep_server *s
     return rep_match(m->host->driver, s->id, match) && *match >= rep_committed(m->host->driver);
 }
 
-/* A node of an earlier version says nothing about its disk, so it is judged by its progress. */
 static bool can_write(const struct rd_members *m, const struct rep_server *s) {
-    uint64_t match;
-    if (s->id == m->host->raft_id)
-        return rd_disk_can_write(m->host);
-    if (rd_member_responds(m, s) && rd_net_version(m->net, rd_member_peer(m, s->id)) < RD_VERSION_UPKEEP)
-        return has_caught_up(m, s, &match);
-    return says_it_can_write(m, s);
+    return s->id == m->host->raft_id ? rd_disk_can_write(m->host) : says_it_can_write(m, s);
 }
 
 static bool majority_can_write(const struct rd_members *m) {

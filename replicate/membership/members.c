@@ -45,8 +45,8 @@ const char *rd_leader_name(const struct rd_members *m, const char *none) {
  *    16  u64  its incarnation; 0 likewise
  *    24  u64  from a leader: the raft id under which the receiver has confirmed frames to it; otherwise 0
  *    32  u64  the last of those frames; otherwise 0
- *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED, which version 0.1 ignores
- * A long one goes on, from version 4:
+ *    40  u64  the term of that leader; otherwise 0, or YOU_WERE_REMOVED
+ * That of a node with a store goes on:
  *    48  u64  the segment size of the sender's store
  *    56  u64  1; a node of 1.5 that joins takes it as the permission to merge segments */
 #define YOU_WERE_REMOVED UINT64_MAX
@@ -85,7 +85,7 @@ void rd_members_introduce(struct rd_members *m, size_t peer) {
         fmt_put64(out + 32, match);
         fmt_put64(out + 40, m->host->term);
     }
-    if (m->host->log && rd_net_version(m->net, peer) >= RD_VERSION_MERGES) {
+    if (m->host->log) {
         len = RD_LONG_INTRODUCTION_SIZE;
         rd_put_head(out, RD_INTRODUCTION, len, m->host->raft_id);
         fmt_put64(out + 48, rd_log_about(m->host->log).segment_size);
@@ -122,7 +122,6 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
     size_t peer = in->peer;
     struct rd_peer *p = &m->peers[peer];
     uint64_t id = in->number, incarnation = is_well_formed(in) ? fmt_get64(in->bytes + 16) : 0;
-    unsigned version = rd_net_caller(m->net, peer).version;
     bool trusted = rd_is_trusted(m, peer), is_new = p->raft_id != id && id != 0;
     struct rd_diagnosis lost;
     if (!is_well_formed(in) || (id == 0) != (incarnation == 0))
@@ -132,15 +131,8 @@ const char *rd_members_introduced(struct rd_members *m, const struct rd_message 
     if (id != 0 && is_id_of_another(m, peer, id))
         return "has the raft id of another node, because its store is a copy (replace it with esdb-raftd "
                "--rejoin). " ES_REJOIN_CONDITION;
-    if (m->roster.finalized && version < RD_VERSION_MEMBERS)
-        return "runs an earlier version, but the upgrade was finalized (install this version of esdb-raftd there)";
-    if (m->cluster.has_proofs && version < RD_VERSION_UPKEEP)
-        return "runs an earlier version, but proofs are turned on (install this version of esdb-raftd there)";
-    *p = (struct rd_peer){.incarnation = incarnation,
-                          .heard = es_monotonic_ms(),
-                          .version = version,
-                          .sync_ms = version >= RD_VERSION_SYNC_TIME ? p->sync_ms : 0,
-                          .told_removed = p->told_removed};
+    *p = (struct rd_peer){
+        .incarnation = incarnation, .heard = es_monotonic_ms(), .sync_ms = p->sync_ms, .told_removed = p->told_removed};
     if (incarnation != 0 && (m->host->log ? incarnation != own.incarnation : incarnation == m->roster.supersedes))
         return "has a different incarnation of this store, because it was bootstrapped, restored or recovered "
                "separately; if it was lost before a recovery, see its log; otherwise " ES_SPLIT_PROCEDURE;
@@ -205,8 +197,6 @@ bool rd_peer_responds(const struct rd_members *m, size_t peer) {
         return true;
     if (!rd_net_is_up(m->net, peer) || m->peers[peer].raft_id == 0)
         return false;
-    if (!m->host->leads && rd_net_version(m->net, peer) < RD_VERSION_MEMBERS) /* it only talks to the leader */
-        return true;
     return !rd_peer_is_silent(m, peer);
 }
 

@@ -23,7 +23,6 @@ struct rd_peer {
     uint64_t can_write_until;     /* on the leader: how long its word that its disk can write is relied on */
     uint64_t sync_ms;             /* how long it says that its syncs take; 0: it has not told */
     bool reports_removal;         /* it says that this node was removed */
-    unsigned version;             /* of the protocol, when it introduced itself */
     bool told_removed;            /* the last introduction sent to it said that it was removed */
     struct rd_finding last_words; /* why it has stopped, if it has said so; otherwise the word is "" */
 };

@@ -213,28 +213,24 @@ static int revoke_invitation(const struct rd_members *m, const char *name, struc
     return check_available(m, a);
 }
 
-static int check_upgraded(const struct rd_members *m, const char *name, unsigned version, struct answer *a) {
+static int check_responds(const struct rd_members *m, const char *name, struct answer *a) {
     size_t peer = rd_book_find(&m->book, name);
     if (peer == m->book.self || rd_is_removed(m, name))
         return 0;
     if (!rd_peer_responds(m, peer))
-        return refuse(a, ESDB_EUNAVAILABLE,
-                      "%s is not responding, so its version is unknown; start it, or run esdb-cluster remove %s", name,
-                      name);
-    if (rd_net_version(m->net, peer) < version)
-        return refuse(a, ESDB_EUNAVAILABLE, "%s runs an earlier version; upgrade it and restart its esdb-raftd first",
+        return refuse(a, ESDB_EUNAVAILABLE, "%s is not responding; start it, or run esdb-cluster remove %s", name,
                       name);
     return 0;
 }
 
-static int check_all_upgraded(const struct rd_members *m, unsigned version, struct answer *a) {
+static int check_all_respond(const struct rd_members *m, struct answer *a) {
     const struct rep_server *s;
     size_t count = rep_members(m->host->driver, &s);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = check_upgraded(m, s[i].address, version, a);
+        rc = check_responds(m, s[i].address, a);
     for (size_t i = 0; rc == 0 && i < m->book.count; i++)
-        rc = check_upgraded(m, m->book.nodes[i].name, version, a);
+        rc = check_responds(m, m->book.nodes[i].name, a);
     return rc;
 }
 
@@ -244,7 +240,7 @@ static int finalize(const struct rd_members *m, struct answer *a) {
     if (m->roster.finalized)
         return 0;
     if (rc == 0)
-        rc = check_all_upgraded(m, RD_VERSION_MEMBERS, a);
+        rc = check_all_respond(m, a);
     rd_contacts_full_roster(m, &roster);
     propose(m, "ClusterFinalized", roster.records, roster.count, a);
     return rc < 0 ? rc : check_available(m, a);
@@ -269,7 +265,7 @@ static int answer_proposal(struct rd_members *m, const char *arguments, struct a
     if (n == 2 && strcmp(word[0], "revoke") == 0)
         return revoke_invitation(m, word[1], a);
     if (n == 1 && strcmp(word[0], "proofs") == 0)
-        return check_all_upgraded(m, RD_VERSION_UPKEEP, a);
+        return check_all_respond(m, a);
     return n == 1 && strcmp(word[0], "finalize") == 0 ? finalize(m, a) : refuse_request(a);
 }
 

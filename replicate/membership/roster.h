@@ -7,7 +7,7 @@
  *            "replaces": NAME, "invitation": "open" | "used" | "revoked", "invitation_key": KEY, "expires_us": N}
  *
  * Members that are false or empty are omitted, and unknown ones ignored. An event has no incarnation and version, and
- * lists only the records that it replaces. Its data never begins with {"name":, which version 0.1 would take for a
+ * lists only the records that it replaces. Its data never begins with {"name":, which would be taken for a
  * request to add that node again. */
 #ifndef RD_MEMBERSHIP_ROSTER_H
 #define RD_MEMBERSHIP_ROSTER_H

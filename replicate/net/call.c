@@ -93,8 +93,6 @@ static const char *converse(struct call *c, const char *request, int *code, stru
     if (rc < 0)
         return rc == -ETIMEDOUT ? "no answer" : RD_KEY_REFUSED;
     out->reached = true;
-    if (c->handshake.version < RD_VERSION_MEMBERS)
-        return "it runs an earlier version";
     rc = send_request(c, request);
     if (rc == 0)
         rc = receive_reply(c, code, out);

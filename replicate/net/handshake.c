@@ -155,8 +155,9 @@ static int take_hello(struct rd_handshake *h, struct esdb_error *err) {
     absorb(h, hello_context, m + 80, crypto_sign_BYTES);
     uint16_t min = fmt_get16(m + 8), max = fmt_get16(m + 10);
     if (min > max || min > h->version_max || max < h->version_min)
-        return es_fail(err, ESDB_EDENIED, "supports protocol versions %u to %u, this node %u to %u", min, max,
-                       h->version_min, h->version_max);
+        return es_fail(err, ESDB_EDENIED,
+                       "supports protocol versions %u to %u, this node %u to %u; upgrade the older of the two", min,
+                       max, h->version_min, h->version_max);
     h->version = max < h->version_max ? max : h->version_max;
     make_ephemeral(h);
     unsigned char theirs[RD_KEY_SIZE];

@@ -17,11 +17,7 @@
 #include "libcore/replica/peer_protocol.h"
 #include "replicate/common/node_config.h"
 
-#define RD_VERSION_MIN 1u
-#define RD_VERSION_MEMBERS 2u   /* adds the address book, calls and probes of health */
-#define RD_VERSION_UPKEEP 3u    /* adds the messages about disks, clocks, damage and archives */
-#define RD_VERSION_MERGES 4u    /* adds long introductions; the node can fetch, and heal from, merged segments */
-#define RD_VERSION_SYNC_TIME 7u /* adds the message about the duration of syncs */
+#define RD_VERSION_MIN ES_PEER_PROTOCOL_OLDEST
 #define RD_VERSION_MAX ES_PEER_PROTOCOL_CURRENT
 
 /*   HELLO    0  8 magic "ESDBWIRE"   8 u16 version_min  10 u16 version_max  12 u32 zero

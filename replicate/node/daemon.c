@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
-#include "replicate/net/handshake.h"
 
 #define HOUSEKEEPING_MS 50
 #define LEAVE_MS 2000  /* how long a leader that shuts down waits for a successor, on fast disks */

@@ -21,7 +21,7 @@
 struct log_end {
     uint64_t incarnation; /* 0: it has no store */
     uint64_t term, index;
-    uint64_t raft_id; /* 0: an earlier version, which does not say */
+    uint64_t raft_id; /* 0: it has no store */
     bool has_leader;
     bool needs_caller; /* no majority of its voters would have a store without the node that asks */
 };
@@ -133,10 +133,8 @@ static bool parse_end(const char *reply, struct log_end *out) {
     const struct esdb_text object = rd_json_object(fmt_text(reply), room);
     out->has_leader = rd_json_is_true(object, "has_leader");
     out->needs_caller = rd_json_is_true(object, "needs_caller");
-    if (!es_json_number(object, "raft_id", &out->raft_id))
-        out->raft_id = 0;
     return es_json_number(object, "incarnation", &out->incarnation) && es_json_number(object, "term", &out->term) &&
-           es_json_number(object, "index", &out->index);
+           es_json_number(object, "index", &out->index) && es_json_number(object, "raft_id", &out->raft_id);
 }
 
 static int check_survivor(struct rd_members *m, const struct rd_node *node) {
@@ -175,7 +173,7 @@ static bool came_back_empty(const struct rd_members *m, const struct rep_server 
     if (peer == m->book.count || peer == m->book.self || ask(m, &m->book.nodes[peer], &reply) < 0 ||
         !parse_end(reply.text, &end))
         return false;
-    return end.index == 0 || (end.raft_id != 0 && end.raft_id != s->id);
+    return end.index == 0 || end.raft_id != s->id;
 }
 
 /* A node that was asked to leave votes and receives frames until raft's membership changes. */

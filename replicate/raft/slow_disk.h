@@ -4,7 +4,7 @@
  * the candidate's and the voter's, so it never ends if the time-out is shorter than those. Each host therefore times
  * its syncs, tells its peers, and has the driver allow for its own disk and for those that a majority needs.
  *
- * Nodes may thus have different time-outs at any moment, and those of version 1.0 keep the configured one. That is
+ * Nodes may thus have different time-outs at any moment. That is
  * safe, because a time-out only decides when a node campaigns, listens to a candidate, steps down or gives up a
  * transfer. Nothing concludes from the passing of time that a node still leads:
  *

@@ -10,8 +10,7 @@ void rd_clock_broadcast(struct rd_requests *r) {
         return;
     r->clock_sent = now;
     for (size_t i = 0; i < r->members->book.count; i++)
-        if (r->host->leads || rd_net_version(r->members->net, i) >= RD_VERSION_MEMBERS)
-            rd_net_send_number(r->members->net, i, RD_CLOCK, now);
+        rd_net_send_number(r->members->net, i, RD_CLOCK, now);
 }
 
 const char *rd_clock_take(struct rd_members *m, const struct rd_message *in) {

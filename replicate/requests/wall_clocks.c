@@ -61,12 +61,12 @@ static bool differs(const struct clock *k, int64_t limit_us) {
     return distance(k->ahead_us, 0) > (uint64_t)(limit_us + k->error_us);
 }
 
-static bool tells_time(const struct rd_members *m, size_t peer) {
-    return peer != m->book.self && rd_net_version(m->net, peer) >= RD_VERSION_UPKEEP;
+static bool is_connected(const struct rd_members *m, size_t peer) {
+    return peer != m->book.self && rd_net_is_up(m->net, peer);
 }
 
 static void ask(const struct rd_members *m, size_t peer) {
-    if (tells_time(m, peer))
+    if (is_connected(m, peer))
         rd_net_send_number(m->net, peer, RD_ASK_TIME, es_monotonic_us());
 }
 
@@ -182,7 +182,7 @@ static bool awaits_readings(const struct rd_wall_clocks *c) {
     const struct rd_members *m = c->members;
     for (size_t i = 0; doubts_within(c, AWAIT_READINGS_US) && i < m->book.count; i++) {
         const struct rep_server *s = rd_member_named(m, m->book.nodes[i].name);
-        if (s && s->role == REP_VOTER && tells_time(m, i) && rd_member_responds(m, s) &&
+        if (s && s->role == REP_VOTER && is_connected(m, i) && rd_member_responds(m, s) &&
             c->readings[i].asked_us < c->doubt_since_us)
             return true;
     }
@@ -271,7 +271,7 @@ void rd_wall_clocks_tick(struct rd_wall_clocks *c) {
 
 bool rd_wall_clocks_skew(const struct rd_wall_clocks *c, size_t peer, uint64_t *skew_us) {
     struct clock k;
-    if (!tells_time(c->members, peer) || !clock_of(c, peer, &k))
+    if (!is_connected(c->members, peer) || !clock_of(c, peer, &k))
         return false;
     *skew_us = distance(k.ahead_us, 0);
     return true;
@@ -279,27 +279,20 @@ bool rd_wall_clocks_skew(const struct rd_wall_clocks *c, size_t peer, uint64_t *
 
 /* ---- the time for local tools ---- */
 
-/* Finds the leader's clock. The majority's takes its place if the leader is too old to tell, or is far ahead and could
- * not hand over, since data would be removed too early by its time. False: neither is known. */
-static bool find_store_clock(const struct rd_wall_clocks *c, const struct voters *v, struct clock *out) {
+/* Returns the leader's clock. The majority's takes its place if the leader is far ahead and could not hand over, since
+ * data would be removed too early by its time. */
+static struct clock store_clock(const struct voters *v, struct clock leader) {
     const struct clock reference = median(v);
-    bool is_known = clock_of(c, rd_member_peer(c->members, c->host->leader), out);
-    if (!majority_agrees(v))
-        return is_known;
-    if (!is_known ||
-        (out->ahead_us > reference.ahead_us && distance(out->ahead_us, reference.ahead_us) > ES_CLOCK_FAR_US))
-        *out = reference;
-    return true;
+    const bool is_far_ahead =
+        leader.ahead_us > reference.ahead_us && distance(leader.ahead_us, reference.ahead_us) > ES_CLOCK_FAR_US;
+    return is_far_ahead && majority_agrees(v) ? reference : leader;
 }
 
-/* Returns why the time cannot be told yet, or NULL. */
-static const char *find_obstacle(const struct rd_wall_clocks *c) {
-    struct clock k;
-    size_t leader = rd_member_peer(c->members, c->host->leader);
+/* Returns why the time cannot be told yet, or else NULL with the leader's clock in *leader. */
+static const char *find_obstacle(const struct rd_wall_clocks *c, struct clock *leader) {
     if (c->host->leader == 0)
         return "there is no leader";
-    bool is_older = !c->host->leads && rd_net_is_up(c->members->net, leader) && !tells_time(c->members, leader);
-    if (awaits_readings(c) || (!is_older && !clock_of(c, leader, &k)))
+    if (awaits_readings(c) || !clock_of(c, rd_member_peer(c->members, c->host->leader), leader))
         return "the clocks have not been compared yet";
     return NULL;
 }
@@ -313,12 +306,11 @@ void rd_wall_clocks_answer(struct rd_wall_clocks *c, struct rd_client *client) {
         return;
     }
     review(c, &v);
-    const char *obstacle = find_obstacle(c);
+    const char *obstacle = find_obstacle(c, &k);
     if (obstacle) {
         rd_client_text(client, ESDB_EUNAVAILABLE, obstacle);
-    } else if (!find_store_clock(c, &v, &k)) {
-        rd_client_text(client, ESDB_ENOTFOUND, "the leader runs an earlier version, which does not tell its time");
     } else {
+        k = store_clock(&v, k);
         es_buffer_printf(&answer, "%" PRIu64 "\n", es_clock_us() + (differs(&k, 0) ? (uint64_t)k.ahead_us : 0));
         rd_client_reply(client, 0, &answer);
     }
@@ -328,8 +320,6 @@ void rd_wall_clocks_answer(struct rd_wall_clocks *c, struct rd_client *client) {
 
 static void tell_time(const struct rd_members *m, const struct rd_message *in) {
     unsigned char out[RD_TIME_SIZE];
-    if (!tells_time(m, in->peer)) /* it may have been downgraded since it asked */
-        return;
     rd_put_head(out, RD_TIME, sizeof out, in->number);
     fmt_put64(out + 16, es_clock_us());
     rd_net_send_bytes(m->net, in->peer, out, sizeof out);

@@ -6,7 +6,7 @@
 #define rd_member_responds stand_in_member_responds
 #define rd_peer_responds stand_in_peer_responds
 #define rd_hand_over stand_in_hand_over
-#define rd_net_version stand_in_version
+#define rd_net_is_up stand_in_is_up
 #define rd_net_send_number stand_in_send_number
 #define rd_net_send_bytes stand_in_send_bytes
 #define rd_finding_set stand_in_finding_set
@@ -57,9 +57,9 @@ bool rd_hand_over(struct rd_members *m, const char *reason, rd_suits_fn *is_suit
     return is_suitable(context, 1);
 }
 
-unsigned rd_net_version(const struct rd_net *net, size_t peer) {
+bool rd_net_is_up(const struct rd_net *net, size_t peer) {
     (void)net, (void)peer;
-    return RD_VERSION_UPKEEP;
+    return true;
 }
 
 bool rd_net_send_number(struct rd_net *net, size_t peer, enum rd_message_type type, uint64_t number) {

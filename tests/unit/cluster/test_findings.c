@@ -70,12 +70,13 @@ static void test_the_largest_report_arrives(void **state) {
         rd_finding_set(&host, word, (enum rd_severity)(i % 4), text, "%s", text);
     }
     sent.findings = host.findings;
-    assert_int_equal(rd_report_encode(&sent, 1, true, bytes), sizeof bytes);
+    assert_int_equal(rd_report_encode(&sent, 1, bytes), sizeof bytes);
     assert_true(rd_report_decode(bytes, sizeof bytes, &got));
     assert_int_equal(got.findings.count, RD_FINDINGS_MAX);
     assert_memory_equal(&got.findings, &sent.findings, sizeof got.findings);
 
-    size_t len = rd_report_encode(&sent, 1, false, bytes); /* for a node that speaks protocol 2 */
+    sent.findings.count = 0;
+    size_t len = rd_report_encode(&sent, 1, bytes);
     assert_int_equal(fmt_get16(bytes), RD_REPORT);
     assert_int_equal(len, 255);
     assert_true(rd_report_decode(bytes, len, &got));
@@ -89,7 +90,7 @@ static void test_invalid_findings_are_refused(void **state) {
     (void)state;
     rd_finding_set(&host, "wet", RD_DEGRADED, "dry it", "is wet");
     r.findings = host.findings;
-    size_t len = rd_report_encode(&r, 1, true, bytes);
+    size_t len = rd_report_encode(&r, 1, bytes);
     for (size_t cut = 0; cut < len; cut++)
         assert_false(rd_report_decode(bytes, cut, &r));
     *severity = RD_SPLIT_BRAIN + 1;

@@ -245,6 +245,23 @@ static void test_versions(void **state) {
     }
 }
 
+/* esdb 1.5 speaks versions 1 to 11, and 1.4 those up to 10. */
+static void test_oldest_peer(void **state) {
+    (void)state;
+    struct rd_handshake i, r;
+    struct esdb_error err = {0};
+    rd_handshake_start_versions(&i, &ann, store, bob.public_key, 1, 11);
+    rd_handshake_accept(&r, &bob, store, known, 2);
+    assert_int_equal(talk(&i, &r, 0, 0, 0, &err), 0);
+    assert_int_equal(r.version, 11);
+
+    rd_handshake_start_versions(&i, &ann, store, bob.public_key, 1, 10);
+    rd_handshake_accept(&r, &bob, store, known, 2);
+    assert_int_equal(talk(&i, &r, 0, 0, 0, &err), ESDB_EDENIED);
+    assert_string_equal(err.text,
+                        "supports protocol versions 1 to 10, this node 11 to 12; upgrade the older of the two");
+}
+
 /* Keys that yield no shared secret, as an attacker would choose to make the result predictable. */
 static void test_low_order(void **state) {
     (void)state;
@@ -324,8 +341,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_agree),     cmocka_unit_test(test_every_byte),      cmocka_unit_test(test_pieces),
         cmocka_unit_test(test_strangers), cmocka_unit_test(test_wrong_responder), cmocka_unit_test(test_replay),
-        cmocka_unit_test(test_versions),  cmocka_unit_test(test_low_order),       cmocka_unit_test(test_not_esdb),
-        cmocka_unit_test(test_records),
+        cmocka_unit_test(test_versions),  cmocka_unit_test(test_oldest_peer),     cmocka_unit_test(test_low_order),
+        cmocka_unit_test(test_not_esdb),  cmocka_unit_test(test_records),
     };
     return cmocka_run_group_tests(tests, begin, NULL);
 }
