@@ -362,18 +362,17 @@ static bool can_continue(int rc, const struct esdb_query *q) {
     return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
 }
 
-static bool is_at_terminal(void) {
-    return cmd_stdout()->terminal && es_is_watched();
-}
-
 /* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
- * statistic does not show where its events begin, and a range is expected to be whole, so there a person and --strict are told too. */
+ * statistic does not show where its events begin, and a range is expected to be whole, so there removals are mentioned. */
 static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool has_position = cmd_has("from") && es_parse_position(cmd_text("from"), &(uint64_t){0}, NULL) == 0;
     const bool has_start = has_position || (cmd_has("versions") && q->from_version > 0);
-    const struct es_read_purpose purpose = {
-        .decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only, .archive = a->archive};
-    const bool needs_all = purpose.decides || (is_silent(a) && (es_audience()->is_strict || is_at_terminal()));
+    const bool decides = cmd_seen_is_given();
+    const struct es_read_purpose purpose = {.decides = decides,
+                                            .takes_what_is_left = !decides,
+                                            .only_counts = a->any || a->count_only,
+                                            .archive = a->archive};
+    const bool needs_all = decides || (is_silent(a) && es_audience()->is_strict);
 
     if (q->as_of < UINT64_MAX && !a->with_archive) /* it has a stricter check, which knows of no deleted archives */
         return;
@@ -381,8 +380,12 @@ static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct 
         return;
     if (has_start && !a->with_archive)
         (void)es_warn_if_overtaken(db, q, NULL); /* the read reports errors */
-    if (a->has_range && !needs_all)
-        es_caution_of_range(db, q, purpose);
+    if (needs_all || !es_wants_mention_of_removals())
+        return;
+    if (is_silent(a) && cmd_stdout()->terminal)
+        es_warn_of_missing_events(db, q, purpose);
+    else if (a->has_range)
+        es_mention_removals_in_range(db, q, purpose);
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {

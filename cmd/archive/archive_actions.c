@@ -239,7 +239,7 @@ static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char
         return v.status;
     const int status = count == 0 ? check_complete(db, r, es_audit_verified(a, v.has_foreign)) : 0;
     if (count == 0 && status == 0 && !v.has_own)
-        es_archive_caution_if_moved_away(a, v.has_any);
+        es_archive_warn_if_moved_away(a, v.has_any);
     return v.status != 0 ? v.status : status;
 }
 

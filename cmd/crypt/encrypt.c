@@ -182,6 +182,8 @@ static int encrypt_field(const struct field *f, struct esdb_text line, struct es
     return 0;
 }
 
+#define HIDDEN_MEMBER "esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one"
+
 /* Without its schema_version, an event is upcast wrongly. The other members only cannot be searched for, which a script may intend. */
 static void warn_of_hidden_members(const struct field *f, struct esdb_text line) {
     static const char *const names[] = {"schema_version", "tags", "causation_id", "correlation_id"};
@@ -190,10 +192,10 @@ static void warn_of_hidden_members(const struct field *f, struct esdb_text line)
         if (has_met[i] || !fmt_json_get(f->value, names[i]).at || fmt_json_get(line, "metadata").at != f->value.at)
             continue;
         has_met[i] = true;
-        if (i == 0 || es_is_watched())
-            es_warn(ES_WARN_ENCRYPTION,
-                    "esdb cannot act on %s inside the ciphertext of %s; encrypt the other fields one by one", names[i],
-                    f->path);
+        if (i == 0)
+            es_warn(ES_WARN_ENCRYPTION, HIDDEN_MEMBER, names[i], f->path);
+        else
+            es_hint(HIDDEN_MEMBER, names[i], f->path);
     }
 }
 

@@ -120,6 +120,7 @@ void cmd_served_begin(void) {
     fcntl(RUN_CONTROL_FD, F_SETFD, FD_CLOEXEC);
     es_audience()->silenced |= warnings_in("NO_WARN");
     es_audience()->heard |= warnings_in("WARNED");
+    es_audience()->failed |= warnings_in("FAILED");
     take_zone();
     setenv("LC_ALL", cmd_client_variable("UTF8") ? "C.UTF-8" : "C", 1);
 }

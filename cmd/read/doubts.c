@@ -129,12 +129,10 @@ static void hint_at_versions(esdb *db, const struct esdb_query *q) {
 /* ---- removed events ---- */
 
 static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
-    const struct es_audience *a = es_audience();
     const bool has_only_newest = q->flags & ESDB_REVERSE && count == q->limit;
     const bool has_start = cmd_has("since") || cmd_has("versions");
 
-    if (cmd_has("with-archive") || cmd_has("from") || a->heard & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS) ||
-        !es_wants_caution(ES_WARN_REMOVED_EVENTS))
+    if (cmd_has("with-archive") || cmd_has("from") || !es_wants_mention_of_removals())
         return;
     if (count == 0 && esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
         es_hint("retention has removed events in the selected range; %s includes archived ones",

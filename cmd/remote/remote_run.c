@@ -37,15 +37,20 @@ static struct {
     size_t len, len_before_run;
 } shown;
 
-static void describe_warnings(struct es_buffer *b) {
+static void add_warning_set(struct es_buffer *b, const char *variable, uint64_t set) {
     struct es_buffer names = {0};
 
     for (enum es_warning w = ES_WARN_UNNAMED + 1; w < ES_WARNINGS; w++)
-        if (es_audience()->heard & ES_WARNING_BIT(w))
+        if (set & ES_WARNING_BIT(w))
             es_buffer_printf(&names, "%s,", es_warning_name(w));
-    cmd_add_variable(b, "WARNED", cmd_buffer_text(&names).len > 0 ? names.chars : NULL);
-    cmd_add_variable(b, "NO_WARN", getenv("ESDB_NO_WARN"));
+    cmd_add_variable(b, variable, cmd_buffer_text(&names).len > 0 ? names.chars : NULL);
     es_buffer_release(&names);
+}
+
+static void describe_warnings(struct es_buffer *b) {
+    add_warning_set(b, "WARNED", es_audience()->heard);
+    add_warning_set(b, "FAILED", es_audience()->failed);
+    cmd_add_variable(b, "NO_WARN", getenv("ESDB_NO_WARN"));
 }
 
 /* A tool that is run again, as after a lost connection, repeats the warnings that a local one gives once. */

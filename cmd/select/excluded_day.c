@@ -12,7 +12,7 @@ void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
     uint64_t midnight_us;
     const char *option = cmd_option_selecting_only_midnight(&midnight_us);
 
-    if (!option || !es_wants_caution(ES_WARN_DOUBTFUL_ARGUMENT))
+    if (!option || es_is_accepted(ES_WARN_DOUBTFUL_ARGUMENT))
         return;
 
     const time_t midnight = (time_t)(midnight_us / 1000000);
@@ -28,7 +28,7 @@ void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
     rest.limit = 1;
     cmd_change_times(&rest, option, midnight_us + 1, end_us);
     if (cmd_selects_any_event(db, &rest))
-        es_caution(
+        es_failure(
             ES_WARN_DOUBTFUL_ARGUMENT,
             "the range begins and ends at 00:00, so later events of that day are left out; %s%s%s%s includes them",
             is_route ? "" : "--", option, is_route ? "=" : " ", end);

@@ -23,7 +23,7 @@ const char *cmd_file_operands(void) {
     return len > 1 ? files : NULL;
 }
 
-void cmd_warn_of_file_names(esdb *db, const struct esdb_query *q) {
+void cmd_hint_at_file_names(esdb *db, const struct esdb_query *q) {
     const char *files = cmd_is_served() ? cmd_client_variable("FILES") : cmd_file_operands();
     struct esdb_stream_info info;
     char line[FILES_ROOM];
@@ -33,8 +33,7 @@ void cmd_warn_of_file_names(esdb *db, const struct esdb_query *q) {
 
         snprintf(line, sizeof line, "\n%.*s\n", (int)name.len, name.at);
         if (strstr(files, line) && esdb_stream_info(db, name, &info, NULL) == ESDB_ENOTFOUND) {
-            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
-                    "%.*s is a file, and no stream has that name; if the shell has expanded a pattern, "
+            es_hint("%.*s is a file, and no stream has that name; if the shell has expanded a pattern, "
                     "put the pattern in quotes, and give it to esdb-tail with --change",
                     (int)name.len, name.at);
             return;

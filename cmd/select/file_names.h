@@ -4,8 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* If a person is watching: warns if a new subscription names a stream that does not exist, while a file of that name does. */
-void cmd_warn_of_file_names(esdb *db, const struct esdb_query *q);
+/* Gives a hint if a new subscription names a stream that does not exist, while a file of that name does. */
+void cmd_hint_at_file_names(esdb *db, const struct esdb_query *q);
 
 /* For the variable FILES of a served tool: the first operands that are files, each after a line feed and before one. NULL: there are
  * none, or nobody is watching. The text is static. */

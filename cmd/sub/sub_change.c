@@ -62,7 +62,7 @@ int cmd_sub_create(esdb *db, const struct sub_request *r, char **operands, int c
     esdb_subscription_close(s);
     if (rc == 0) {
         es_warn_of_absent_link_stream(db, &r->query);
-        cmd_warn_of_file_names(db, &r->query);
+        cmd_hint_at_file_names(db, &r->query);
         cmd_suggest_for_follower(db, &r->query);
         cmd_hint_at_start_time(db, &r->query, r->from.epoch_us);
         say(r, name, "create", "checkpoint", start);

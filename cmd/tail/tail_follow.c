@@ -94,8 +94,8 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
      * start at its beginning, so that all of them are reported. */
     esdb_cursor_explain(cursor, &x);
     if (x.events == t->last && t->o.limit > 0 && !cmd_has("lines"))
-        es_caution(ES_WARN_DOUBTFUL_ARGUMENT, "--limit counts from the first of the last ten events; add -n N for the "
-                                              "last N, -n 0 for new events, or --from start");
+        es_hint("--limit counts from the first of the last ten events; add -n N for the "
+                "last N, -n 0 for new events, or --from start");
     if (x.events < t->last && (damaged || x.failed > 0))
         t->q.from_position = back.from_position;
     esdb_cursor_close(cursor);
@@ -346,7 +346,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     if (!t->has_cursor && t->has_from && t->from.is_position)
         (void)es_warn_if_overtaken(db, &t->q, NULL); /* the read reports errors */
     if (!t->has_cursor)
-        es_caution_follower(db, &asked, t->from.position, t->from.epoch_us, t->from_last ? t->last : UINT64_MAX);
+        es_mention_removals_to_follower(db, &asked, t->from.position, t->from.epoch_us,
+                                        t->from_last ? t->last : UINT64_MAX);
     if (!t->has_cursor && es_is_watched())
         t->unchecked_start_us = t->has_from ? t->from.epoch_us : asked.since_us;
     if ((status = cmd_tail_check_doubts()) != 0)

@@ -310,7 +310,7 @@ static int set_start(esdb *db, struct tail *t) {
 }
 
 /* Only for people: a script may well give the same command line for the first run and for all later ones. */
-static void warn_of_slips(esdb *db, const struct tail *t) {
+static void hint_at_slips(esdb *db, const struct tail *t) {
     esdb_subscription *s = NULL;
 
     if (!es_is_watched())
@@ -323,10 +323,9 @@ static void warn_of_slips(esdb *db, const struct tail *t) {
     if (rc == ESDB_ENOTFOUND && t->o.consume.query)
         cmd_hint_at_start_time(db, &t->q, t->from.epoch_us);
     if (rc == ESDB_ENOTFOUND)
-        cmd_warn_of_file_names(db, &t->q);
+        cmd_hint_at_file_names(db, &t->q);
     else if (rc == 0 && t->has_from)
-        es_warn(ES_WARN_IGNORED_OPTION, "%s continues at its checkpoint; to move it with %s, add --change", t->name,
-                start_option());
+        es_hint("%s continues at its checkpoint; to move it with %s, add --change", t->name, start_option());
     esdb_subscription_close(s);
 }
 
@@ -382,7 +381,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     if (status != 0)
         return status;
     if (!was_sent) /* otherwise the client has only connected again */
-        warn_of_slips(db, t);
+        hint_at_slips(db, t);
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
     if (cmd_is_served() && !t->executes && !t->acks_by_stdin && !t->o.is_dry_run)

@@ -9,6 +9,7 @@
 #include "cmd/common/cmd.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
+#include "libcore/ops/reader_checks.h"
 
 #define ADVICE "a trace omits archives, but a read with --with-archive and --where KEY=ID searches them"
 #define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
@@ -22,8 +23,7 @@ void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db) {
     *r = (struct cmd_trace_removals){.db = db, .first_us = UINT64_MAX};
     esdb_query_init(&r->range);
     r->range.flags = ESDB_ALL;
-    r->is_wanted =
-        es_wants_caution(ES_WARN_REMOVED_EVENTS) && esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
+    r->is_wanted = es_wants_mention_of_removals() && esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
 }
 
 static int by_text(const void *a, const void *b) {
@@ -64,6 +64,7 @@ void cmd_trace_removals_end(struct cmd_trace_removals *r) {
     const struct esdb_text streams = cmd_buffer_text(&r->streams);
     struct esdb_query own = r->range;
     struct esdb_error why = {0};
+    char text[ES_WARNING_ROOM];
 
     own.flags = ESDB_LITERAL;
     own.streams = (const void *)r->streams.at;
@@ -78,9 +79,11 @@ void cmd_trace_removals_end(struct cmd_trace_removals *r) {
         cmd_out_flush(cmd_stdout());
     }
     if (rc < 0)
-        es_caution(ES_WARN_REMOVED_EVENTS, "cannot tell whether events were removed: %s", why.text);
-    else if (rc == 1)
-        es_caution(ES_WARN_REMOVED_EVENTS, "%s (%s)", why.text, ES_ADVICE(ADVICE));
+        snprintf(text, sizeof text, "cannot tell whether events were removed: %s", why.text);
+    else
+        snprintf(text, sizeof text, "%s (%s)", why.text, ES_ADVICE(ADVICE));
+    if (rc != 0)
+        es_mention_removal(text);
     else if (r->is_wanted && es_is_watched() && esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) == 1)
         es_hint("events were removed from the store; %s", ES_ADVICE(ADVICE));
     tdestroy(r->names, free);

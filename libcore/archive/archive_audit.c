@@ -366,8 +366,8 @@ static void doubt_verified_place(struct auditor *x, const struct es_archive_gap 
     for (ES_EACH(es_archive_place, p, x->rules.notes.places)) {
         if (x->has_doubted || !find_place(x->out, p->where)->is_verified || !es_archive_gap_may_be_in(gap, p))
             continue;
-        es_caution(ES_WARN_MISSING_ARCHIVES, "%s: is missing from %s, unless it is in %s, which was not checked",
-                   gap->versions.key, p->where, unseen);
+        es_warn(ES_WARN_MISSING_ARCHIVES, "%s: is missing from %s, unless it is in %s, which was not checked",
+                gap->versions.key, p->where, unseen);
         x->has_doubted = true;
     }
 }

@@ -126,8 +126,8 @@ int es_archive_check_vanished(esdb_archive *a, struct esdb_error *err);
 int es_archive_check_mounted(esdb_archive *a, struct esdb_error *err);
 
 /* For a place in which a verification has found none of the store's archives, and which may be copied over its backup next.
- * Cautions if they have left it without being deleted by esdb, and the store still expects some. `has_others`: it has
+ * Warns if they have left it without being deleted by esdb, and the store still expects some. `has_others`: it has
  * listed archives even so. In a recorded place these are damaged or of another history, and may be the ones that it should have. */
-void es_archive_caution_if_moved_away(esdb_archive *a, bool has_others);
+void es_archive_warn_if_moved_away(esdb_archive *a, bool has_others);
 
 #endif

@@ -134,19 +134,19 @@ static bool has_moved_unrecorded(esdb_archive *a) {
     return !a->db->settings.replicated && es_archive_index_expects_any(a) && lacks_expected(a);
 }
 
-void es_archive_caution_if_moved_away(esdb_archive *a, bool has_others) {
+void es_archive_warn_if_moved_away(esdb_archive *a, bool has_others) {
     struct esdb_error gap = {0};
-    if (a->set || !es_wants_caution(ES_WARN_MISSING_ARCHIVES))
+    if (a->set || es_is_accepted(ES_WARN_MISSING_ARCHIVES))
         return;
     const bool is_recorded = es_archive_is_noted(a);
     if (is_recorded && !has_others && has_moved_unrecorded(a))
-        es_caution(ES_WARN_MISSING_ARCHIVES,
-                   "%s: has none of the archives that were written to it; if you have moved them, record that with "
-                   "esdb-archive relocate, and verify and copy their new location instead",
-                   a->where);
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "%s: has none of the archives that were written to it; if you have moved them, record that with "
+                "esdb-archive relocate, and verify and copy their new location instead",
+                a->where);
     else if (!is_recorded && was_left(a) && es_archive_lacks_keys(a, NULL, &gap))
-        es_caution(ES_WARN_MISSING_ARCHIVES,
-                   "%s: the store no longer keeps its archives here; verify and copy the locations that esdb-stat "
-                   "lists instead",
-                   a->where);
+        es_warn(ES_WARN_MISSING_ARCHIVES,
+                "%s: the store no longer keeps its archives here; verify and copy the locations that esdb-stat "
+                "lists instead",
+                a->where);
 }

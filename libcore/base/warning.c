@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "format/text/compare.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/error.h"
 
 #define NAME_ROOM 32 /* with its brackets */
@@ -18,7 +19,7 @@ static_assert(ES_WARNINGS <= 64, "a set of warnings has 64 bits");
 /* A released name stays. scripts/lint compares this table with esdb-warnings(7). */
 static const struct {
     const char *name;
-    bool doubts_result;
+    bool doubts_result;                            /* as a note, so that a strict audience fails */
     const char *before_count, *noun, *after_count; /* for es_warn_of_events() */
 } table[ES_WARNINGS] = {
     [ES_WARN_REMOVED_EVENTS] = {"removed-events", .doubts_result = true},
@@ -28,8 +29,11 @@ static const struct {
     [ES_WARN_STALE_NODE] = {"stale-node", .doubts_result = true},
     [ES_WARN_DOUBTFUL_ARGUMENT] = {"doubtful-argument", .doubts_result = true},
     [ES_WARN_UNPARSED_LINES] = {"unparsed-lines", .doubts_result = true, "--parse:", "line", "did not match"},
+    [ES_WARN_WRONG_FORMAT] = {"wrong-format", .doubts_result = true},
     [ES_WARN_MISSING_TIME] = {"missing-time", .doubts_result = true, "--log-time: left out", "event",
                               "without a readable time"},
+    [ES_WARN_UNREADABLE_TIMES] = {"unreadable-times", .doubts_result = true},
+    [ES_WARN_APPEND_TIME] = {"append-time", .doubts_result = true},
     [ES_WARN_GUESSED_TIME] = {"guessed-time", .doubts_result = true},
     [ES_WARN_TIME_ZONE] = {"time-zone", .doubts_result = true},
     [ES_WARN_TEXT_ORDER] = {"text-order", .doubts_result = true},
@@ -123,9 +127,8 @@ bool es_is_watched(void) {
     return es_audience()->is_watched;
 }
 
-bool es_wants_caution(enum es_warning w) {
-    const struct es_audience *a = es_audience();
-    return (a->is_watched || a->is_strict) && !is_silenced(a, w);
+bool es_is_accepted(enum es_warning w) {
+    return is_silenced(es_audience(), w);
 }
 
 /* Returns false if the warning is silenced. */
@@ -136,8 +139,20 @@ static bool hear(struct es_audience *a, enum es_warning w) {
     return true;
 }
 
+static int refuse_failures(uint64_t failed, struct esdb_error *err) {
+    char advice[ES_ADVICE_ROOM] = "--no-warn ";
+    for (enum es_warning w = ES_WARN_UNNAMED + 1; w < ES_WARNINGS; w++) {
+        const size_t len = strlen(advice);
+        if (failed & ES_WARNING_BIT(w))
+            snprintf(advice + len, sizeof advice - len, "%s%s", table[w].name, failed >> w > 1 ? "," : "");
+    }
+    return es_fail(err, ESDB_EINCOMPLETE, "the result may be wrong; to accept it even so, add %s", ES_ADVICE(advice));
+}
+
 int es_audience_check(const struct es_audience *a, struct esdb_error *err) {
-    const uint64_t heard = a->is_strict ? a->heard : 0;
+    const uint64_t failed = a->failed, heard = a->is_strict ? a->heard : 0;
+    if (failed != 0)
+        return refuse_failures(failed, err);
     for (enum es_warning w = ES_WARN_UNNAMED; heard != 0 && w < ES_WARNINGS; w++)
         if (heard & ES_WARNING_BIT(w) && table[w].doubts_result)
             return es_fail(err, ESDB_EINCOMPLETE, "strict mode does not accept the warning %s", table[w].name);
@@ -168,29 +183,6 @@ void es_warn(enum es_warning w, const char *format, ...) {
     va_end(args);
 }
 
-void es_caution(enum es_warning w, const char *format, ...) {
-    va_list args;
-    assert(table[w].doubts_result);
-    if (!es_wants_caution(w))
-        return;
-    va_start(args, format);
-    give(es_audience(), w, format, args);
-    va_end(args);
-}
-
-void es_hint(const char *format, ...) {
-    const struct es_audience *a = es_audience();
-    char text[ES_WARNING_ROOM] = "hint: ";
-    const size_t len = strlen(text);
-    va_list args;
-    if (!a->is_watched || !a->show)
-        return;
-    va_start(args, format);
-    vsnprintf(text + len, sizeof text - len, format, args);
-    va_end(args);
-    a->show(a->context, ES_WARN_UNNAMED, text);
-}
-
 /* Returns whether the audience has heard this format before. */
 static bool remember(struct es_audience *a, const char *format) {
     size_t i = 0;
@@ -211,6 +203,63 @@ void es_warn_once(enum es_warning w, const char *format, ...) {
     va_start(args, format);
     give(a, w, format, args);
     va_end(args);
+}
+
+static void give_hint(const struct es_audience *a, const char *format, va_list args) {
+    char text[ES_WARNING_ROOM] = "hint: ";
+    const size_t len = strlen(text);
+    if (!a->is_watched || !a->show)
+        return;
+    vsnprintf(text + len, sizeof text - len, format, args);
+    a->show(a->context, ES_WARN_UNNAMED, text);
+}
+
+void es_hint(const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    give_hint(es_audience(), format, args);
+    va_end(args);
+}
+
+void es_hint_once(const char *format, ...) {
+    struct es_audience *a = es_audience();
+    va_list args;
+    if (!a->is_watched || (a->sums_up && remember(a, format)))
+        return;
+    va_start(args, format);
+    give_hint(a, format, args);
+    va_end(args);
+}
+
+/* Comes before the text is shown, so that whoever shows it can ask whether the work has failed. */
+static int record_failure(struct es_audience *a, enum es_warning w) {
+    assert(table[w].name);
+    if (is_silenced(a, w))
+        return 0;
+    if (a != &of_process || a->sums_up)
+        a->failed |= ES_WARNING_BIT(w);
+    return ESDB_EINCOMPLETE;
+}
+
+int es_failure(enum es_warning w, const char *format, ...) {
+    const int rc = record_failure(es_audience(), w);
+    va_list args;
+    va_start(args, format);
+    give(es_audience(), w, format, args);
+    va_end(args);
+    return rc;
+}
+
+int es_failure_once(enum es_warning w, const char *format, ...) {
+    struct es_audience *a = es_audience();
+    const int rc = record_failure(a, w);
+    va_list args;
+    if (a->sums_up && remember(a, format))
+        return rc;
+    va_start(args, format);
+    give(a, w, format, args);
+    va_end(args);
+    return rc;
 }
 
 void es_warn_to(void (*tell)(void *context, const char *text), void *context, enum es_warning w, const char *format,

@@ -3,13 +3,13 @@
  * A warning goes to the audience of the thread that gives it, which is whoever waits for the result: a tool, a request, an SQL
  * statement or a call from Python. The audience decides whether it is shown, and whether it makes the work fail.
  *
- * The less certain a doubt is, the fewer hear it, so that a correct job stays silent and keeps its status:
+ * Status 0 means that the result is right and whole. The place that sees a doubt knows what it means, and so chooses its kind:
  *
- *   es_warn()      the command cannot be meant, or the result is flawed     everybody
- *   es_caution()   the result probably misleads                             a person, and a strict audience
- *   es_hint()      the result is true, but something else may be meant      a person
+ *   es_failure()   there is evidence that this result is wrong      the work fails, unless the audience has accepted the name
+ *   es_warn()      a note: something is odd, but the result holds   only a strict audience fails
+ *   es_hint()      the result is true, but may not be what is meant only a person sees it
  *
- * The first two can make the work fail, so they follow from the command or from the events that were read, never from a sample. */
+ * Failures and notes follow from the command or from the events that were read. They never depend on a sample or on a terminal. */
 #ifndef ES_BASE_WARNING_H
 #define ES_BASE_WARNING_H
 
@@ -26,7 +26,10 @@ enum es_warning {
     ES_WARN_STALE_NODE,
     ES_WARN_DOUBTFUL_ARGUMENT,
     ES_WARN_UNPARSED_LINES,
+    ES_WARN_WRONG_FORMAT,
     ES_WARN_MISSING_TIME,
+    ES_WARN_UNREADABLE_TIMES,
+    ES_WARN_APPEND_TIME,
     ES_WARN_GUESSED_TIME,
     ES_WARN_TIME_ZONE,
     ES_WARN_TEXT_ORDER,
@@ -67,10 +70,20 @@ uint64_t es_warning_set_of_environment(void);
 
 /* ---- giving warnings ---- */
 
-/* The text becomes "warning: TEXT [name]". */
+/* Gives a failure, which es_audience_check() then reports. Returns ESDB_EINCOMPLETE, or 0 if the audience has accepted the name.
+ * A caller that is about to write, save or remove something must not go on after ESDB_EINCOMPLETE. */
+int es_failure(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* The same for a doubt that each cursor of an answer may meet again. An audience that sums up is shown each format once. */
+int es_failure_once(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Returns whether the audience has accepted the name. Ask before any work that only looks for such a doubt. */
+bool es_is_accepted(enum es_warning w);
+
+/* Gives a note. Like that of a failure, its text becomes "warning: TEXT [name]". */
 void es_warn(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* The same for a doubt that each cursor of an answer may meet again. An audience that sums up hears each format once. */
+/* The same, once for each format, as in es_failure_once(). */
 void es_warn_once(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The same for the public functions whose options have a callback. Unless that is NULL, it shows the text for the audience. */
@@ -81,14 +94,9 @@ void es_warn_to(void (*tell)(void *context, const char *text), void *context, en
  * command was asked to explain itself, as the web page does. Ask before any work that only serves a hint. */
 bool es_is_watched(void);
 
-/* Returns whether es_caution() would be heard. Ask before any work that only serves it. */
-bool es_wants_caution(enum es_warning w);
-
-/* Like es_warn(), but only for a person and for a strict audience. */
-void es_caution(enum es_warning w, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
 /* Shows "hint: TEXT" if a person is watching. A hint has no name, and never makes the work fail. */
 void es_hint(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void es_hint_once(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* The events that a warning is about. Zero: none. */
 struct es_event_count {
@@ -103,7 +111,7 @@ void es_warn_of_events(enum es_warning w, struct es_event_count events);
 
 /* ---- hearing them ---- */
 
-#define ES_ONCE_MAX 16 /* formats of es_warn_once() that an audience remembers */
+#define ES_ONCE_MAX 16 /* formats that are shown once, and that an audience remembers */
 
 /* All zero: an audience that shows nothing, for a sample or for events that are read a second time. */
 struct es_audience {
@@ -113,9 +121,10 @@ struct es_audience {
     bool is_strict;
     bool is_watched;
     bool sums_up; /* it waits for one answer, which may take many cursors */
-    bool follows; /* it acts on each event, so if it is strict, it must hear of a doubt before it gets the next one */
+    bool follows; /* it acts on each event, so it must hear of a doubt before it gets the next one */
 
-    _Atomic uint64_t heard; /* the set of warnings that were not silenced */
+    _Atomic uint64_t heard;  /* the set of warnings that were not silenced */
+    _Atomic uint64_t failed; /* those of them that were failures */
     const char *said_once[ES_ONCE_MAX];
     struct es_event_count events[ES_WARNINGS];
 };
@@ -124,13 +133,14 @@ struct es_audience {
  * for that of the process. */
 struct es_audience *es_audience_swap(struct es_audience *a);
 
-/* Returns the audience of this thread. That of the process obeys $ESDB_NO_WARN, and shows warnings through esdb_on_notice(). */
+/* Returns the audience of this thread. That of the process obeys $ESDB_NO_WARN, and shows warnings through esdb_on_notice().
+ * Unless it sums up, as in a tool, it serves any number of calls, and so remembers no failure. */
 struct es_audience *es_audience(void);
 
 /* Shows the counts that were summed up. No other thread may still be reading for this audience. */
 void es_audience_flush(struct es_audience *a);
 
-/* ESDB_EINCOMPLETE: the audience is strict, and has heard a warning that doubts the result. */
+/* ESDB_EINCOMPLETE: the audience has heard a failure, or is strict and has heard a note that doubts the result. */
 int es_audience_check(const struct es_audience *a, struct esdb_error *err);
 
 #endif

@@ -20,7 +20,7 @@ ESDB_API int esdb_audience_init(struct esdb_audience *a, const char *no_warn, bo
 /* Makes `a` the audience of this thread; NULL: none. Returns the previous one, which you must put back before `a` ends. */
 ESDB_API struct esdb_audience *esdb_audience_swap(struct esdb_audience *a);
 
-/* ESDB_EINCOMPLETE: the audience of this thread is strict, and has heard a warning that doubts the result. */
+/* ESDB_EINCOMPLETE: the audience of this thread has heard a failure, or is strict and has heard a note that doubts the result. */
 ESDB_API int esdb_audience_check(struct esdb_error *err);
 
 /* Gives a warning as the library does, for bindings to other languages. ESDB_EUSAGE: no warning has this name. */

@@ -501,7 +501,7 @@ void es_log_time_warn(struct es_log_time *t) {
     if (t->offsets.lacks_local_zone && is_new(t, UNKNOWN_ZONE))
         es_warn_once(ES_WARN_TIME_ZONE, "--log-time: local times cannot be read, because TZ names no known zone; "
                                         "check its spelling, and that tzdata is installed");
-    if (t->offsets.has_ambiguous_time && is_new(t, AMBIGUOUS_TIME) && es_wants_caution(ES_WARN_TIME_ZONE))
+    if (t->offsets.has_ambiguous_time && is_new(t, AMBIGUOUS_TIME))
         es_warn_once(ES_WARN_TIME_ZONE,
                      "--log-time: the clocks went back, and lines of the repeated hour were all taken for its first "
                      "occurrence; choose a range that includes both occurrences or neither");

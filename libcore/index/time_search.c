@@ -130,17 +130,19 @@ int es_find_time(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *
     return rc;
 }
 
+#define LEAVES_OUT_FUTURE \
+    "the time or age leaves out events that are dated in the future, up to %s; see " ES_FUTURE_TIME_SECTION
+
 void es_warn_of_future_events(esdb *db, uint64_t before_us) {
     struct es_horizon vis;
     char newest[ES_RFC3339_ROOM];
     if (es_horizon(db, &vis, NULL) != 0 || vis.last_epoch_us < before_us ||
         vis.last_epoch_us <= es_clock_us() + ES_CLOCK_FAR_US)
         return;
-    if (es_event_time_is_ahead(vis.last_epoch_us) || es_is_watched())
-        es_warn_once(
-            ES_WARN_CLOCK,
-            "the time or age leaves out events that are dated in the future, up to %s; see " ES_FUTURE_TIME_SECTION,
-            es_rfc3339(vis.last_epoch_us, ES_TO_SECONDS, newest));
+    if (es_event_time_is_ahead(vis.last_epoch_us))
+        es_warn_once(ES_WARN_CLOCK, LEAVES_OUT_FUTURE, es_rfc3339(vis.last_epoch_us, ES_TO_SECONDS, newest));
+    else /* an import may set such a time */
+        es_hint_once(LEAVES_OUT_FUTURE, es_rfc3339(vis.last_epoch_us, ES_TO_SECONDS, newest));
 }
 
 int esdb_position_at(esdb *db, uint64_t epoch_us, uint64_t *out, struct esdb_error *err) {

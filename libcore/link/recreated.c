@@ -172,12 +172,14 @@ static void warn_of_gap(const struct recreation *r) {
             r->earlier->name, first, r->definition->start, advice);
 }
 
-/* A running reader is ahead of its checkpoint, so only a person is told of it. Returns 0 if it has warned, ESDB_END, or an error. */
+#define MAY_MISS_COPIES "%s: %s %s may miss events whose copies were deleted before it had processed them; %s"
+
+/* A running reader is ahead of its checkpoint, so it gets only a hint. Returns 0 if it has warned, ESDB_END, or an error. */
 static int warn_of_lost_copies(const struct recreation *r, const struct es_named_reader *reader,
                                struct esdb_error *err) {
     char advice[ES_WARNING_ROOM];
     uint64_t source = 0;
-    if (!r->definition->program.at || reader->kind == ES_READER_VIEW || (reader->is_running && !es_is_watched()))
+    if (!r->definition->program.at || reader->kind == ES_READER_VIEW)
         return ESDB_END;
     const int rc = es_link_find_deleted_copy(r->earlier, reader->selection, reader->position, &source, err);
     if (rc != 0)
@@ -186,9 +188,10 @@ static int warn_of_lost_copies(const struct recreation *r, const struct es_named
     if (source >= r->definition->start) /* they are copied again */
         return ESDB_END;
     advise_starting_at(r->earlier, source, advice);
-    es_warn(ES_WARN_AFFECTED_CONSUMERS,
-            "%s: %s %s may miss events whose copies were deleted before it had processed them; %s", r->earlier->name,
-            reader->noun, reader->name, advice);
+    if (reader->is_running)
+        es_hint(MAY_MISS_COPIES, r->earlier->name, reader->noun, reader->name, advice);
+    else
+        es_warn(ES_WARN_AFFECTED_CONSUMERS, MAY_MISS_COPIES, r->earlier->name, reader->noun, reader->name, advice);
     return 0;
 }
 

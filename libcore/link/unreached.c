@@ -15,12 +15,14 @@ struct hidden {
 };
 
 /* A projection has warnings of its own. A running consumer is ahead of its checkpoint, and may itself be removing what it has
- * handled, so only a person is told of it. */
+ * handled, so it gets only a hint. */
 static bool is_worth_naming(const struct es_named_reader *reader) {
     if (reader->kind == ES_READER_SUBSCRIPTION)
         return !reader->is_running || es_is_watched();
     return reader->kind == ES_READER_LINK;
 }
+
+#define UNPROCESSED "%.*s: %s %s had not processed the removed events from position %" PRIu64 " on, and %s %s them"
 
 /* The checkpoint is read after the events were hidden, so what was processed meanwhile does not count. */
 static int warn_if_behind(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
@@ -33,11 +35,11 @@ static int warn_if_behind(const void *context, const struct es_named_reader *rea
     q.from_version = h->first;
     q.to_version = h->before - 1;
     const int rc = es_first_selected(h->db, &q, h->stream, &position, err);
-    if (rc == 0)
-        es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%.*s: %s %s had not processed the removed events from position %" PRIu64 " on, and %s %s them",
-                (int)h->stream.len, h->stream.at, reader->noun, reader->name, position,
-                reader->is_running ? "may not" : "will not", reader->kind == ES_READER_LINK ? "copy" : "get");
+    if (rc == 0 && reader->is_running && reader->kind == ES_READER_SUBSCRIPTION)
+        es_hint(UNPROCESSED, (int)h->stream.len, h->stream.at, reader->noun, reader->name, position, "may not", "get");
+    else if (rc == 0)
+        es_warn(ES_WARN_AFFECTED_CONSUMERS, UNPROCESSED, (int)h->stream.len, h->stream.at, reader->noun, reader->name,
+                position, reader->is_running ? "may not" : "will not", reader->kind == ES_READER_LINK ? "copy" : "get");
     return rc;
 }
 

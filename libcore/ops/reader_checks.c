@@ -158,15 +158,33 @@ static const char *advise_range(const struct esdb_query *q) {
            "--from TIME to begin with what was appended then";
 }
 
+bool es_wants_mention_of_removals(void) {
+    return (es_audience()->is_strict || es_is_watched()) && !es_is_accepted(ES_WARN_REMOVED_EVENTS) &&
+           !has_heard_of_removals();
+}
+
+static void tell_of_lack(struct es_read_purpose purpose, enum es_warning w, const char *text) {
+    if (purpose.takes_what_is_left && !es_audience()->is_strict)
+        es_hint("%s", text);
+    else
+        es_warn(w, "%s", text);
+}
+
+void es_mention_removal(const char *text) {
+    tell_of_lack((struct es_read_purpose){.takes_what_is_left = true}, ES_WARN_REMOVED_EVENTS, text);
+}
+
 static void warn_with_advice(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
                              const struct es_range_check *check, enum es_warning w, const char *lack) {
     const bool needs_read = purpose.follows && check->found != ES_NOT_ARCHIVED;
+    char text[ES_WARNING_ROOM];
 
     if (purpose.decides)
-        es_warn(w, "%s (" ES_DECISION_ADVICE ")", lack);
+        snprintf(text, sizeof text, "%s (" ES_DECISION_ADVICE ")", lack);
     else
-        es_warn(w, "%s (%s%s%s)", lack, needs_read ? "following omits archives, but a read with " : "",
-                ES_ADVICE(advise_archives(db, check)), ES_ADVICE(advise_range(q)));
+        snprintf(text, sizeof text, "%s (%s%s%s)", lack, needs_read ? "following omits archives, but a read with " : "",
+                 ES_ADVICE(advise_archives(db, check)), ES_ADVICE(advise_range(q)));
+    tell_of_lack(purpose, w, text);
 }
 
 /* An archive that is missing although nobody deleted it is left to the read, which fails. */
@@ -210,7 +228,10 @@ static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_pu
         prefer_archived(db, &covered, &check, &why);
         warn_with_advice(db, q, purpose, &check, w, why.text);
     } else if (rc != 0) {
-        es_warn(w, "cannot tell whether events were removed: %s", why.text);
+        char text[ES_WARNING_ROOM];
+
+        snprintf(text, sizeof text, "cannot tell whether events were removed: %s", why.text);
+        tell_of_lack(purpose, w, text);
     }
     return rc != 0;
 }
@@ -230,13 +251,14 @@ bool es_query_has_range(const struct esdb_query *q) {
     return logged.at && (fmt_json_get(logged, "since_us").at || fmt_json_get(logged, "until_us").at);
 }
 
-void es_caution_of_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
-    if (es_wants_caution(ES_WARN_REMOVED_EVENTS) && !has_heard_of_removals())
+void es_mention_removals_in_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
+    purpose.takes_what_is_left = true;
+    if (es_wants_mention_of_removals())
         warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
 }
 
-void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
-                         uint64_t last) {
+void es_mention_removals_to_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
+                                     uint64_t last) {
     struct esdb_query range = *q;
 
     range.from_position = from_us > 0 ? 0 : from_position;
@@ -247,7 +269,7 @@ void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_pos
         range.limit = last;
     }
     if (range.from_position != ESDB_FROM_END && es_query_has_range(&range))
-        es_caution_of_range(db, &range, (struct es_read_purpose){.follows = true});
+        es_mention_removals_in_range(db, &range, (struct es_read_purpose){.follows = true});
 }
 
 void es_hint_at_archives(esdb *db, const struct esdb_query *q) {

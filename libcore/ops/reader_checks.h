@@ -12,10 +12,11 @@ int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error
 void es_fold_advise_options(esdb_fold *f);
 
 struct es_read_purpose {
-    bool decides;          /* an append will rest on the result (--seen) */
-    bool only_counts;      /* it does not matter which events fill the query's limit */
-    bool follows;          /* so it cannot read archives */
-    esdb_archive *archive; /* whose events the read adds; NULL: none */
+    bool decides;            /* an append will rest on the result (--seen) */
+    bool only_counts;        /* it does not matter which events fill the query's limit */
+    bool follows;            /* so it cannot read archives */
+    bool takes_what_is_left; /* the rest of a log is a true answer: see es_mention_removal() */
+    esdb_archive *archive;   /* whose events the read adds; NULL: none */
 };
 
 /* Warns if the result of a read may lack events, as a fold of the same range would. Returns whether some may have been removed. */
@@ -24,13 +25,18 @@ bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_r
 /* Returns whether the query limits positions, versions or times. Ask before adding limits that the user did not write. */
 bool es_query_has_range(const struct esdb_query *q);
 
-/* Whoever writes a range expects all of it. Warns a person and a strict audience if it reaches removed events that could change
- * the answer, unless they have already heard of removed events. */
-void es_caution_of_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
+/* What retention has left is a true answer, so the text is only a hint. A strict audience wants all events, and gets it as a note.
+ * Ask es_wants_mention_of_removals() first. */
+bool es_wants_mention_of_removals(void);
+void es_mention_removal(const char *text);
+
+/* Mentions removed events in the range of the query that could change the answer. */
+void es_mention_removals_in_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
 
 /* The same for a follower without a bookmark, if it has a range. It begins with the `last` events of its query, unless that is
  * UINT64_MAX; otherwise at `from_us`, unless that is 0; otherwise at `from_position`. */
-void es_caution_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us, uint64_t last);
+void es_mention_removals_to_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
+                                     uint64_t last);
 
 /* Gives a hint if events in the range of the query were moved to archives. */
 void es_hint_at_archives(esdb *db, const struct esdb_query *q);

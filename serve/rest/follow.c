@@ -314,7 +314,7 @@ static void find_start(struct http_request *r) {
         (f->until_end && !sv_check_streams(r, q)))
         return;
     if (!f->resumes)
-        es_caution_follower(r->db, q, f->from.position, f->from.epoch_us, f->lines);
+        es_mention_removals_to_follower(r->db, q, f->from.position, f->from.epoch_us, f->lines);
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)

@@ -181,7 +181,7 @@ static void open_cursor(struct http_request *r) {
     if (!sv_warn_of_removals(r, &g->query.q))
         return;
     if (has_range)
-        es_caution_of_range(r->db, &g->query.q, (struct es_read_purpose){0});
+        es_mention_removals_in_range(r->db, &g->query.q, (struct es_read_purpose){0});
     if (!sv_open_cursor(r, &g->query.q, NULL, 0))
         return;
     es_buffer_reserve(&r->out, FIRST_ROOM);

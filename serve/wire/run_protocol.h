@@ -33,6 +33,7 @@ enum sv_run_request {
  *   TO_JOURNAL   standard output is systemd's journal
  *   NO_WARN      the client's $ESDB_NO_WARN
  *   WARNED       the names of the warnings that the client has printed itself, which count for --strict
+ *   FAILED       those of them that were failures
  *   INPUT_SIZE   set by the server: the bytes of standard input. If fewer come, the server has died
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position

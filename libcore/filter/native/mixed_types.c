@@ -21,8 +21,7 @@ static struct esdb_text text_of(const struct es_value *string) {
 
 void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
                                const struct esdb_event *e) {
-    if (!t->is_found && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)) &&
-        es_wants_caution(ES_WARN_TEXT_ORDER))
+    if (!t->is_found && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)))
         note(t, ES_MIXED_DATES, text_of(a), e);
 }
 
