@@ -12,6 +12,7 @@ setup() {
     esdb_setup
     new_store
     NAME=${BATS_TEST_DESCRIPTION%%:*}
+    KIND=note # a row sets it to failure if its doubt fails by default
 }
 
 teardown() {
@@ -32,6 +33,7 @@ renew() { :; }
 # judge MODE HAS-FAILED MESSAGES
 judge() {
     local -A expected=([default]='0 1' [accepted]='0 0' [strict]='1 1')
+    [ "$KIND" = note ] || expected[default]='1 1'
     [ "$2 $(grep -o -F "[$NAME]" <<<"$3" | wc -l)" = "${expected[$1]}" ] || fail "${FUNCNAME[1]}, $1: failed: $2: ${3:0:2000}"
 }
 
@@ -46,7 +48,16 @@ tool() {
         run --separate-stderr "$@" ${options[$mode]} <input
         assert_regex "$status $stderr" '^[09] '
         judge "$mode" $((status == 9)) "$stderr"
+        [ "$mode" != default ] || at_terminal_too "$status" "$@"
     done
+}
+
+# at_terminal_too STATUS COMMAND...: a terminal changes neither the status nor the warning.
+at_terminal_too() {
+    local command=("${@:2}")
+    renew
+    run script -qec "${command[*]@Q} <input >/dev/null" /dev/null </dev/null
+    assert_equal "$status $(grep -o -F "[$NAME]" <<<"$output" | wc -l)" "$1 1"
 }
 
 tool_and_address() {
