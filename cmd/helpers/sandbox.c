@@ -64,7 +64,6 @@ bool sandbox_begin(void) {
     struct sigaction ends = {.sa_handler = on_parent, .sa_flags = SA_RESTART};
     static char *nothing[1];
     extern char **environ;
-    struct rlimit files;
     sigset_t none;
 
     go_first();        /* before the process hides from /proc */
@@ -77,12 +76,7 @@ bool sandbox_begin(void) {
         return false;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    if (syscall(SYS_close_range, 1u, ~0u, 0u) == 0)
-        return true;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0) /* before Linux 5.9 */
-        return false;
-    for (rlim_t fd = 1; fd < files.rlim_cur && fd < 1u << 20; fd++)
-        close((int)fd);
+    closefrom(1);
     return true;
 }
 
