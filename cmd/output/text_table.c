@@ -4,9 +4,11 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <wchar.h>
 
 #include "cmd/output/pager.h"
 #include "format/text/utf8.h"
+#include "libcore/os/utf8_locale.h"
 
 #define KEPT_ROWS 100
 #define KEPT_BYTES (4u << 20)
@@ -34,29 +36,40 @@ static struct {
     bool is_paged;       /* known once it is begun */
 } table;
 
-/* Returns how many bytes of the text fit into `columns`; *used: the columns that they take. Wide characters (East
- * Asian, emoji) count as two, which is correct for nearly all. */
+/* Sets *len to the bytes of the first character, and returns its columns. What the locale does not know counts as one. */
+static unsigned measure(const char *at, const char *end, size_t *len) {
+    static locale_t utf8;
+    static bool is_opened;
+    wchar_t character;
+
+    *len = 1;
+    if ((unsigned char)*at < 0x80)
+        return 1;
+    if (!is_opened)
+        utf8 = es_utf8_locale_open();
+    is_opened = true;
+    int bytes = fmt_utf8_sequence(at, end);
+
+    *len = bytes > 0 ? (size_t)bytes : 1;
+    if (!utf8)
+        return 1;
+    locale_t previous = uselocale(utf8);
+    int width = mbrtowc(&character, at, *len, &(mbstate_t){0}) == *len ? wcwidth(character) : -1;
+
+    uselocale(previous);
+    return width < 0 ? 1 : (unsigned)width;
+}
+
+/* Returns how many bytes of the text fit into `columns`; *used: the columns that they take. */
 static size_t fit(const char *text, size_t len, unsigned columns, unsigned *used) {
-    size_t i = 0;
+    size_t i = 0, bytes;
 
-    *used = 0;
-    while (i < len) {
-        unsigned char c = (unsigned char)text[i];
-        int n = c < 0x80 ? 1 : fmt_utf8_sequence(text + i, text + len);
-        unsigned second = n > 1 ? (unsigned char)text[i + 1] : 0;
-        unsigned width = 1;
+    for (*used = 0; i < len; i += bytes) {
+        unsigned width = measure(text + i, text + len, &bytes);
 
-        if (n <= 0)
-            n = 1;
-        if (c == 0xcc || (c == 0xcd && second < 0xb0))
-            width = 0; /* combining marks */
-        else if ((c >= 0xe3 && c <= 0xed && !(c == 0xea && second < 0xb0)) || (c == 0xef && second >= 0xbc) ||
-                 (c == 0xf0 && second >= 0x9f))
-            width = 2;
         if (*used + width > columns)
             break;
         *used += width;
-        i += (size_t)n;
     }
     return i;
 }

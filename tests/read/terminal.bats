@@ -20,6 +20,15 @@ two_orders() {
 END
 }
 
+@test "columns stay aligned after emoji, Thai vowel signs and half-width katakana" {
+    for name in plain-name done-✅ ที่นี่ ｱｲｳ; do esdb-append -q -t Marker -d n=1 "$name"; done
+    run -0 at_terminal 80 'esdb-read --all --output table --fields stream_id,event_type --color=never --no-pager'
+    assert_line 'plain-name  Marker'
+    assert_line 'done-✅     Marker'
+    assert_line 'ที่นี่          Marker'
+    assert_line 'ｱｲｳ         Marker'
+}
+
 @test "a terminal shows position, time, stream, version, type and data, fitted to the width" {
     two_orders
     export NO_COLOR=1 PAGER=cat TZ=Asia/Kolkata
