@@ -17,6 +17,7 @@
 #include "cmd/config/addresses.h"
 #include "cmd/options/long_running.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/to_utf8.h"
 #include "libcore/import/importing.h"
 #include "libcore/import/mapping.h"
 #include "libcore/options/append_options.h"
@@ -374,6 +375,7 @@ int main(int argc, char **argv) {
     cmd_begin(&tool, &args, argc, argv);
     if (cmd_has("print-cursor"))
         return cmd_finish(cmd_print_cursor(&args));
+    es_converters_share_helper();
     esdb_import_options_init(&p.request.import);
     parse(&p, &args);
     if (cmd_has_single_file())

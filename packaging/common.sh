@@ -103,6 +103,16 @@ copy_locale() {
     die 'needs the locale C.UTF-8'
 }
 
+# copy_iconv_modules FOLDER: the modules that esdb-iconv loads. They are a part of glibc, and must match its version.
+copy_iconv_modules() {
+    local modules
+    modules=/usr/lib/$($CC -print-multiarch)/gconv
+    [ -f "$modules/UTF-16.so" ] || die "needs the modules of iconv in $modules"
+    mkdir -p "$1"
+    cp -R "$modules/." "$1"
+    chmod -R u=rwX,go=rX "$1"
+}
+
 # copy_manual DIRECTORY: the README, the guides, and the specifications and examples to which they refer. A link to any other
 # file of the source tree becomes that file's path.
 copy_manual() {

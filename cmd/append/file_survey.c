@@ -20,15 +20,17 @@ void cmd_need_memory(bool has_it) {
 
 /* ---- comparing a file with records ---- */
 
-static bool read_piece(void *reader, struct es_input *in) {
+static bool read_piece(void *context, struct es_input *in) {
+    struct cmd_log_reader *reader = context;
+    struct esdb_error err = {0};
     size_t room;
     char *at = es_input_room(in, &room);
 
     cmd_need_memory(at != NULL);
     ssize_t n = cmd_log_read(reader, at, room);
 
-    if (n >= 0)
-        cmd_need_memory(es_input_add(in, at, (size_t)n) == 0);
+    if (n >= 0 && es_input_add(in, at, (size_t)n, &err) != 0)
+        cmd_log_exit(reader->log, &err);
     return n >= 0;
 }
 
@@ -71,7 +73,7 @@ static bool consume_lines(struct cmd_log_reader *r, struct es_input *in, uint64_
 
 /* Returns whether the file has shown that the record counts a reserve as text, which it then no longer does. */
 static bool drop_reserve(struct cmd_log *log, struct es_file_record *r) {
-    struct es_input in = {.may_have_mark = true, .encoding = log->encoding, .has_hash = true};
+    struct es_input in = {.converter = {.encoding = log->encoding, .may_have_mark = true}, .has_hash = true};
     struct cmd_log_reader reader;
     enum es_reserve reserve = ES_RESERVE_IS_ABSENT;
 
@@ -105,7 +107,7 @@ static void scan_once(const struct cmd_survey *s, struct es_file *f, struct es_p
     const struct es_file_records *records = s->look.records;
     struct cmd_log *log = (struct cmd_log *)f;
     struct es_input in = {
-        .may_have_mark = true, .encoding = log->encoding, .has_hash = true, .line_ends = s->line_ends};
+        .converter = {.encoding = log->encoding, .may_have_mark = true}, .has_hash = true, .line_ends = s->line_ends};
     struct cmd_log_reader reader;
 
     f->start.is_known = true;

@@ -12,6 +12,7 @@
 #include "cmd/append/file_patterns.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/common/cmd.h"
+#include "format/text/encoding.h"
 #include "libcore/import/log_files/log_names.h"
 
 #define RESERVE_LEAST 4 /* fewer NUL bytes may end a character of UTF-16 or UTF-32 */
@@ -128,7 +129,7 @@ static bool is_listed(const struct cmd_log *list, size_t count, const struct cmd
     return false;
 }
 
-void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding) {
+void cmd_logs_find(struct cmd_logs *logs, const char *encoding) {
     size_t kept = 1;
 
     *logs = (struct cmd_logs){.encoding = encoding};
@@ -170,6 +171,11 @@ static void fail(struct cmd_log *log, int error, const char *wrong) {
 
 void cmd_log_refuse(struct cmd_log *log, const char *why) {
     fail(log, ENOTSUP, why);
+}
+
+void cmd_log_exit(const struct cmd_log *log, const struct esdb_error *err) {
+    cmd_message("%s: %s", log->file.path, err->text);
+    exit(cmd_finish(esdb_exit_status(err->code)));
 }
 
 static bool note_move(struct cmd_log *log) {
@@ -231,7 +237,7 @@ static bool skip_zeros_backwards(const struct cmd_log_reader *r, uint64_t *end) 
 /* A logger that maps its file into memory extends it in advance, and fills the NUL bytes in as it writes. */
 static bool measure_reserve(const struct cmd_log_reader *r) {
     struct es_file_status *status = &r->log->file.status;
-    enum fmt_encoding encoding = r->log->encoding;
+    const char *encoding = r->log->encoding;
     char last[RESERVE_LEAST], first[RESERVE_LEAST];
 
     if (status->size < RESERVE_LEAST)
@@ -249,8 +255,13 @@ static bool measure_reserve(const struct cmd_log_reader *r) {
     if (!skip_zeros_backwards(r, &end))
         return false;
     fmt_marked_encoding((struct esdb_text){first, sizeof first}, true, &encoding);
-    if (encoding == FMT_UTF16LE || encoding == FMT_UTF16BE)
-        end += end % 2 && end < status->size;
+    struct esdb_error err = {0};
+    int unit = es_encoding_check(encoding, &err);
+
+    if (unit < 0)
+        cmd_log_exit(r->log, &err);
+    while (end % (unsigned)unit != 0 && end < status->size)
+        end++;
     status->reserved = status->size - end;
     return true;
 }
@@ -304,13 +315,13 @@ void cmd_log_close(struct cmd_log_reader *r) {
 }
 
 /* Removes the NUL bytes that copytruncate leaves before the text, and returns how many bytes remain. A single one begins
- * UTF-16. */
+ * UTF-16, and up to three begin UTF-32. */
 static size_t skip_hole(struct cmd_log_reader *r, char *at, size_t len) {
     size_t zeros = 0;
 
     while (zeros < len && at[zeros] == '\0')
         zeros++;
-    if (r->hole == 0 && zeros == 1)
+    if (r->hole == 0 && zeros < RESERVE_LEAST && (zeros == 1 || r->log->encoding || fmt_wide_encoding(at, len)))
         zeros = 0;
     memmove(at, at + zeros, len - zeros);
     r->hole += zeros;

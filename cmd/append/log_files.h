@@ -16,7 +16,7 @@ struct cmd_log_guard {
 struct cmd_log {
     struct es_file file; /* first, so that pointers can be converted; its path is owned */
     uint64_t device;
-    enum fmt_encoding encoding;
+    const char *encoding;
     bool is_measured; /* status.reserved and `guard` are set, which opening does */
     struct cmd_log_guard guard;
     bool is_trusted;    /* it is taken for the text of its record only because its size and time are the same */
@@ -32,7 +32,7 @@ struct cmd_logs {
     struct cmd_log *at; /* by inode, each once, except for the hard links of finished files; owned */
     size_t count;
     struct es_buffer patterns; /* size_t: the numbers of those that have matched a file */
-    enum fmt_encoding encoding;
+    const char *encoding;
     int error; /* an errno: some files may be missing, and `wrong` says why */
     char wrong[400];
 };
@@ -41,7 +41,7 @@ struct cmd_logs {
 size_t cmd_logs_max(void);
 
 /* Finds the regular files that match the patterns. */
-void cmd_logs_find(struct cmd_logs *logs, enum fmt_encoding encoding);
+void cmd_logs_find(struct cmd_logs *logs, const char *encoding);
 void cmd_logs_release(struct cmd_logs *logs);
 
 /* Returns whether the pattern with this number, from 0, has matched a file. */
@@ -64,6 +64,9 @@ void cmd_log_close(struct cmd_log_reader *r);
 
 /* Marks the file as unsupported. */
 void cmd_log_refuse(struct cmd_log *log, const char *why);
+
+/* Ends the program, because the text of the file cannot be converted. */
+_Noreturn void cmd_log_exit(const struct cmd_log *log, const struct esdb_error *err);
 
 /* Continues at an offset in the text of a file that is not compressed. Some text must have been read. */
 void cmd_log_seek(struct cmd_log_reader *r, uint64_t offset);

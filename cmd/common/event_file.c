@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,7 +15,7 @@
 int cmd_event_file_open(struct cmd_event_file *f, const char *path) {
     bool standard = strcmp(path, "-") == 0;
 
-    *f = (struct cmd_event_file){.name = standard ? "standard input" : path, .line = 1};
+    *f = (struct cmd_event_file){.name = standard ? "standard input" : path, .decoder = ES_TEXT_DECODER, .line = 1};
     f->fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (f->fd >= 0)
         return 0;
@@ -27,40 +26,45 @@ int cmd_event_file_open(struct cmd_event_file *f, const char *path) {
 void cmd_event_file_close(struct cmd_event_file *f) {
     if (f->fd != STDIN_FILENO)
         close(f->fd);
-    free(f->at);
+    es_converter_release(&f->decoder.converter);
+    es_buffer_release(&f->text);
 }
 
 static bool is_ready(int fd, int timeout_ms) {
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) > 0;
 }
 
-/* An incomplete object is scanned again from its start, so the buffer doubles and is filled while input is ready. */
+/* An incomplete object is scanned again from its start, so the text may double while input is ready. */
 int cmd_event_file_read(struct cmd_event_file *f) {
-    size_t kept = f->end - f->begin;
+    static char piece[READ_SIZE];
+    size_t kept = f->text.len - f->begin;
 
     if (f->begin > 0)
-        memmove(f->at, f->at + f->begin, kept);
+        memmove(f->text.at, f->text.at + f->begin, kept);
     f->begin = 0;
-    f->end = kept;
-    if (f->room < 2 * kept + READ_SIZE)
-        f->at = cmd_grow(f->at, f->room = 2 * kept + READ_SIZE);
-    while (!f->ended && f->end < f->room && (f->end == kept || is_ready(f->fd, 0))) {
-        ssize_t n = read(f->fd, f->at + f->end, f->room - f->end);
+    f->text.len = kept;
+    while (!f->ended && !f->failure.code && f->text.len < 2 * kept + READ_SIZE &&
+           (f->text.len == kept || is_ready(f->fd, 0))) {
+        ssize_t n = read(f->fd, piece, sizeof piece);
 
-        if (n < 0 && errno == EAGAIN) {
+        if (n >= 0) {
+            f->ended =
+                es_decode_text(&f->decoder, (struct esdb_text){piece, (size_t)n}, &f->text, &f->failure) == 0 && n == 0;
+        } else if (errno == EAGAIN) {
             is_ready(f->fd, -1);
-        } else if (n < 0 && errno != EINTR) {
+        } else if (errno != EINTR) {
             cmd_message("%s: %s", f->name, strerror(errno));
             return ES_EXIT_SYSTEM;
         }
-        f->ended = n == 0;
-        f->end += n > 0 ? (size_t)n : 0;
     }
-    return 0;
+    if (!f->failure.code || f->text.len > kept)
+        return 0;
+    cmd_message("%s: %s", f->name, f->failure.text);
+    return esdb_exit_status(f->failure.code);
 }
 
 static void pass(struct cmd_event_file *f, size_t len) {
-    const char *at = f->at + f->begin, *end = at + len;
+    const char *at = f->text.chars + f->begin, *end = at + len;
 
     for (; (at = memchr(at, '\n', (size_t)(end - at))); at++)
         f->line++;
@@ -72,11 +76,11 @@ int cmd_event_file_next(struct cmd_event_file *f, struct fmt_envelope *out, uint
     size_t used;
     int rc;
 
-    if (!f->at)
-        return FMT_JSON_MORE;
-    pass(f, fmt_bom(f->at + f->begin, f->end - f->begin));
-    rc = fmt_envelope_scan(f->at + f->begin, f->end - f->begin, f->ended, &used, out, &wrong);
-    if (rc == FMT_JSON_ERROR || (rc == FMT_JSON_MORE && f->end - f->begin > OBJECT_MAX)) {
+    if (!f->text.at)
+        return f->ended ? FMT_JSON_EMPTY : FMT_JSON_MORE;
+    pass(f, fmt_bom(f->text.chars + f->begin, f->text.len - f->begin));
+    rc = fmt_envelope_scan(f->text.chars + f->begin, f->text.len - f->begin, f->ended, &used, out, &wrong);
+    if (rc == FMT_JSON_ERROR || (rc == FMT_JSON_MORE && f->text.len - f->begin > OBJECT_MAX)) {
         pass(f, wrong.offset);
         *line = f->line;
         *what = wrong.what;
@@ -93,8 +97,10 @@ int cmd_event_file_next(struct cmd_event_file *f, struct fmt_envelope *out, uint
 }
 
 bool cmd_event_file_line(struct cmd_event_file *f, size_t max, struct esdb_text *out) {
-    const size_t left = f->end - f->begin;
-    const char *at = f->at + f->begin, *newline = memchr(at + f->searched, '\n', left - f->searched);
+    if (!f->text.at)
+        return false;
+    const size_t left = f->text.len - f->begin;
+    const char *at = f->text.chars + f->begin, *newline = memchr(at + f->searched, '\n', left - f->searched);
     const bool is_complete = newline || left > max || (f->ended && left > 0);
 
     f->searched = is_complete ? 0 : left;

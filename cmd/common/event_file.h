@@ -1,18 +1,22 @@
-/* event_file.h: splits a file or standard input into lines, or into JSON objects, which may span them. */
+/* event_file.h: splits a file or standard input into lines, or into JSON objects, which may span them. The text is converted
+ * to UTF-8 if it has a byte order mark. */
 #ifndef CMD_COMMON_EVENT_FILE_H
 #define CMD_COMMON_EVENT_FILE_H
 
 #include "cmd/common/cmd.h"
 #include "format/text/json.h"
+#include "libcore/base/to_utf8.h"
 
 struct cmd_event_file {
     const char *name; /* for messages */
     int fd;
     bool ended;
-    char *at; /* owned; begin .. end was read and not returned yet */
-    size_t begin, end, room;
+    struct es_text_decoder decoder;
+    struct esdb_error failure; /* of the decoder; it is reported after the text before it was returned */
+    struct es_buffer text;     /* from `begin` on, it was read and not returned yet */
+    size_t begin;
     size_t searched; /* so many bytes from begin have no newline */
-    uint64_t line;   /* of at[begin], from 1 */
+    uint64_t line;   /* at `begin`, from 1 */
 };
 
 /* "-" is standard input. Returns 0, or an exit status after a message. */

@@ -73,8 +73,9 @@ int cmd_crypt_filter(crypt_edit *edit) {
     int status = cmd_event_file_open(&input, "-");
     bool goes_on = true;
     while (goes_on && !input.ended) {
-        if (cmd_event_file_read(&input) != 0)
-            exit(cmd_finish(ES_EXIT_SYSTEM));
+        int failure = cmd_event_file_read(&input);
+        if (failure != 0)
+            exit(cmd_finish(failure));
         cmd_crypt_forget_stale_keys();
         goes_on = edit_lines(&input, edit, &status);
         if (edit == cmd_crypt_encrypt)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/common/event_file.h"
 #include "cmd/fold/fold_fields.h"
 #include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
@@ -337,14 +338,9 @@ static int print_one(const struct cmd_fold_request *r, esdb_fold *fold) {
 static int fold_line(const struct cmd_fold_request *r, esdb_fold *fold, struct esdb_text line, uint64_t number) {
     struct esdb_error err = {0};
     esdb_fold *own = NULL;
-    const char *encoding = fmt_wide_encoding(line.at, line.len);
     size_t bom = fmt_bom(line.at, line.len);
     int status = 0, rc;
 
-    if (encoding) {
-        cmd_message("line %" PRIu64 ": " FMT_WIDE_TEXT, number, encoding, encoding);
-        return ES_EXIT_INVALID;
-    }
     rc = fold ? 0 : esdb_fold_open(&r->options, &own, &err);
     if (rc == 0)
         rc = esdb_fold_add(fold ? fold : own, (struct esdb_text){line.at + bom, line.len - bom}, &err);
@@ -361,12 +357,24 @@ static int fold_line(const struct cmd_fold_request *r, esdb_fold *fold, struct e
     return status;
 }
 
+static int fold_lines(const struct cmd_fold_request *r, esdb_fold *fold) {
+    struct cmd_event_file input;
+    struct esdb_text line;
+    int status = cmd_event_file_open(&input, "-");
+
+    while (status == 0 && !input.ended) {
+        status = cmd_event_file_read(&input);
+        while (status == 0 && cmd_event_file_line(&input, SIZE_MAX, &line))
+            if (fmt_space(line.at, line.len) < line.len)
+                status = fold_line(r, fold, line, input.line - 1);
+    }
+    cmd_event_file_close(&input);
+    return status;
+}
+
 int cmd_fold_states(const struct cmd_fold_request *r) {
     struct esdb_error err = {0};
     esdb_fold *fold = NULL;
-    char *line = NULL;
-    size_t room = 0;
-    ssize_t len;
     int status = 0, rc = r->merge ? esdb_fold_open(&r->options, &fold, &err) : 0;
 
     if (rc != 0)
@@ -374,16 +382,9 @@ int cmd_fold_states(const struct cmd_fold_request *r) {
     cmd_fold_fields_begin();
     if (isatty(0))
         cmd_message("reading states from the terminal; press Ctrl-D to end");
-    for (uint64_t number = 1; status == 0 && (len = getline(&line, &room, stdin)) >= 0; number++)
-        if (strspn(line, " \t\r\n") < (size_t)len)
-            status = fold_line(r, fold, (struct esdb_text){line, (size_t)len}, number);
-    if (status == 0 && ferror(stdin)) {
-        cmd_message("standard input: %s", strerror(errno));
-        status = ES_EXIT_SYSTEM;
-    }
+    status = fold_lines(r, fold);
     if (status == 0 && fold)
         status = print_one(r, fold);
-    free(line);
     esdb_fold_close(fold);
     return status;
 }

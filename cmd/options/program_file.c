@@ -8,6 +8,7 @@
 #include "cmd/options/program_arguments.h"
 #include "format/text/encoding.h"
 #include "format/text/utf8.h"
+#include "libcore/base/to_utf8.h"
 
 #define PROGRAM_MAX (1u << 20) /* maximum that the helper accepts */
 
@@ -28,17 +29,19 @@ char *cmd_read_program(struct cmd_given *g) {
     int fd = open(g->value, O_RDONLY | O_CLOEXEC);
     struct es_buffer file = {0};
     int rc = fd < 0 ? -errno : es_read_all(fd, PROGRAM_MAX, &file);
-    char *text = file.chars;
-    const char *encoding;
-    size_t len = file.len, bad, line, column;
+    struct esdb_error err = {0};
+    size_t bad, line, column;
 
     if (rc != 0 && rc != -EFBIG)
         cmd_usage_error("%s: %s: %s", g->option, g->value, strerror(-rc));
     close(fd);
     if (rc == -EFBIG)
         cmd_usage_error("%s: %s: is larger than %u KiB", g->option, g->value, PROGRAM_MAX >> 10);
-    if ((encoding = fmt_wide_encoding(text, len)))
-        cmd_usage_error("%s: %s: is " FMT_WIDE_TEXT, g->option, g->value, encoding, encoding);
+    if (es_decode_file(&file, &err) != 0)
+        cmd_usage_error("%s: %s: %s", g->option, g->value, err.text);
+    char *text = file.chars;
+    size_t len = file.len;
+
     if (memchr(text, '\0', len))
         cmd_usage_error("%s: %s: contains a NUL byte", g->option, g->value);
     if (!fmt_utf8_valid(text, len, &bad)) {

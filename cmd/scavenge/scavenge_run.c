@@ -15,6 +15,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/node_advice.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/base/to_utf8.h"
 #include "libcore/files/known_place.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
@@ -57,12 +58,11 @@ static int make_plan(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *
         cmd_message("%s: %s", q->apply, strerror(error));
         exit(ES_EXIT_SYSTEM);
     }
-    struct esdb_text json = es_buffer_text(&file);
-    const char *encoding = fmt_wide_encoding(json.at, json.len);
-    if (encoding) {
-        cmd_message("%s: is " FMT_WIDE_TEXT, q->apply, encoding, encoding);
-        exit(ES_EXIT_INVALID);
+    if (es_decode_file(&file, err) != 0) {
+        cmd_message("%s: %s", q->apply, err->text);
+        exit(esdb_exit_status(err->code));
     }
+    struct esdb_text json = es_buffer_text(&file);
     size_t bom = fmt_bom(json.at, json.len);
     int rc = esdb_plan_read(db, (struct esdb_text){json.at + bom, json.len - bom}, out, err);
     es_buffer_release(&file);

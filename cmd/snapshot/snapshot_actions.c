@@ -13,6 +13,7 @@
 #include "format/text/encoding.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
+#include "libcore/base/to_utf8.h"
 
 /* ---- saving ---- */
 
@@ -28,6 +29,20 @@ static int read_state(struct es_buffer *input) {
     return rc == -EFBIG ? 0 : cmd_served_check_input(input->len); /* the rest was not read */
 }
 
+/* Converts JSON that is not in UTF-8. Other states are bytes, even if they begin like a byte order mark. */
+static int decode_state(struct es_buffer *input) {
+    struct esdb_error err = {0};
+
+    if (input->len > FMT_SNAPSHOT_STATE_MAX || !fmt_wide_encoding(input->chars, input->len))
+        return 0;
+    size_t start = input->len < 4 ? input->len : 4;
+
+    if ((!memchr(input->at, '{', start) && !memchr(input->at, '[', start)) || es_decode_file(input, &err) == 0)
+        return 0;
+    cmd_message("standard input: %s (--raw saves it as it is)", err.text);
+    return esdb_exit_status(err.code);
+}
+
 static void place_of(const char *at, size_t offset, uint64_t *line, uint64_t *byte) {
     *line = *byte = 1;
     for (size_t i = 0; i < offset; i++) {
@@ -41,7 +56,6 @@ static void place_of(const char *at, size_t offset, uint64_t *line, uint64_t *by
 static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len, struct esdb_new_snapshot *s) {
     struct fmt_json_value value;
     struct fmt_json_error wrong;
-    const char *encoding = fmt_wide_encoding(at, len);
     uint64_t line, byte;
     size_t blank = fmt_bom(at, len);
 
@@ -52,10 +66,6 @@ static int take_state(const struct cmd_snapshot_request *r, char *at, size_t len
     s->state = (struct esdb_text){at, len};
     if (r->raw)
         return 0;
-    if (encoding && (memchr(at, '{', 4) || memchr(at, '[', 4))) {
-        cmd_message("standard input: " FMT_WIDE_TEXT " (--raw saves it as it is)", encoding, encoding);
-        return ES_EXIT_INVALID;
-    }
     blank += fmt_space(at + blank, len - blank);
     if (blank == len) {
         cmd_message("no state on standard input; nothing was saved (--raw saves an empty one)");
@@ -120,6 +130,8 @@ int cmd_snapshot_save(esdb *db, const struct cmd_snapshot_request *r) {
         return cmd_report(rc, &err);
     int status = read_state(&input);
 
+    if (status == 0 && !r->raw)
+        status = decode_state(&input);
     if (status == 0)
         status = take_state(r, input.chars, input.len, &s);
     if (status == 0) {

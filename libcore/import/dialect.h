@@ -6,22 +6,21 @@
 #include <stdint.h>
 
 #include "format/text/line_ends.h"
-#include "format/text/to_utf8.h"
 #include "libcore/esdb.h"
 
 /* All zero: the defaults. */
 struct es_dialect {
-    enum fmt_encoding encoding; /* unless there is a byte order mark */
-    char separator;             /* of fields; '\0': it is found from the first rows */
-    char decimal_mark;          /* ',' or '.'; '\0': numbers are written as in JSON */
-    uint64_t header_line;       /* 0: the first, unless it looks like a title */
-    bool has_no_header;         /* the row on that line is data, and the columns are numbered */
-    bool is_ragged;             /* rows need not fit the header; columns without a name of their own are numbered */
-    bool is_exact;              /* a quoted field is text, and nothing is trimmed or guessed */
-    bool has_backslashes;       /* they escape quotes, separators and other punctuation */
-    bool has_loose_quotes;      /* a quote that breaks the rules is an ordinary character */
-    bool may_overlap;           /* the store may have some of its events, which are then skipped */
-    bool may_step_back;         /* its times may decrease, and are then raised */
+    const char *encoding;  /* for iconv, or NULL for UTF-8; unless there is a byte order mark */
+    char separator;        /* of fields; '\0': it is found from the first rows */
+    char decimal_mark;     /* ',' or '.'; '\0': numbers are written as in JSON */
+    uint64_t header_line;  /* 0: the first, unless it looks like a title */
+    bool has_no_header;    /* the row on that line is data, and the columns are numbered */
+    bool is_ragged;        /* rows need not fit the header; columns without a name of their own are numbered */
+    bool is_exact;         /* a quoted field is text, and nothing is trimmed or guessed */
+    bool has_backslashes;  /* they escape quotes, separators and other punctuation */
+    bool has_loose_quotes; /* a quote that breaks the rules is an ordinary character */
+    bool may_overlap;      /* the store may have some of its events, which are then skipped */
+    bool may_step_back;    /* its times may decrease, and are then raised */
     /* Of the event that esdb-tail delivered, if the input may have it although a new type was given. NULL: none. */
     const char *delivered_id, *delivered_type;
     bool may_be_delivered; /* the same for a batch or a loop, whose ids and types are not known */

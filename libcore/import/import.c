@@ -299,8 +299,8 @@ int esdb_import_put(struct esdb_import *i, const char *bytes, size_t len) {
     if (i->rc != 0)
         return i->rc;
     i->looked = false;
-    if ((i->rc = es_input_add(&i->framer.ingest.in, bytes, len)) != 0)
-        return es_fail(&i->err, i->rc, "the input");
+    if ((i->rc = es_input_add(&i->framer.ingest.in, bytes, len, &i->err)) != 0)
+        return i->rc;
     if (!i->has_text)
         i->has_text = pass_hole(i);
     if (i->has_text && !i->passed)
@@ -542,8 +542,9 @@ int es_import_open_file(esdb *db, const struct esdb_import_options *o, const str
 bool es_import_jump(esdb_import *i) {
     struct es_ingest *g = &i->framer.ingest;
 
-    if (i->passed || g->in.may_have_mark || g->in.encoding != FMT_UTF8 || g->in.line_ends.kind == FMT_ENDS_ARE_CR ||
-        !es_file_record_is_at(i->file.record, i->file.mark) || es_ingest_header(g) != ES_INGEST_EVENT)
+    if (i->passed || g->in.converter.may_have_mark || g->in.converter.encoding ||
+        g->in.line_ends.kind == FMT_ENDS_ARE_CR || !es_file_record_is_at(i->file.record, i->file.mark) ||
+        es_ingest_header(g) != ES_INGEST_EVENT)
         return false;
     es_input_jump(&g->in, i->file.mark);
     i->passed = true;
@@ -566,8 +567,8 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
     es_framer_warn_early(&i->framer);
     if (has_open_end)
         i->file.record->flags |= ES_FILE_HAS_OPEN_END;
-    i->file_state =
-        is_complete || (g->in.begin == g->in.end && g->in.unconverted.len == 0) ? ES_FILE_FINISHED : ES_FILE_WAITING;
+    i->file_state = is_complete || (g->in.begin == g->in.end && !es_converter_stop(&g->in.converter)) ? ES_FILE_FINISHED
+                                                                                                      : ES_FILE_WAITING;
     if (has_events(i)) {
         submit(i, false);
     } else {

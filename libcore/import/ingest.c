@@ -44,7 +44,7 @@ int es_ingest_init(struct es_ingest *g, const struct esdb_import_options *o, str
     int rc = es_members_init(&g->members, o->metadata, err);
 
     es_mapping_init(&g->mapping, o);
-    g->in.may_have_mark = o->form != ESDB_IMPORT_RAW;
+    g->in.converter.may_have_mark = o->form != ESDB_IMPORT_RAW;
     es_ingest_set_growing(g, o->resume != NULL);
     if (o->resume) /* its record does not say where in an array the input goes on */
         g->array = ES_ARRAY_NONE;
@@ -66,7 +66,7 @@ void es_ingest_set_growing(struct es_ingest *g, bool may_grow) {
 
 void es_ingest_set_dialect(struct es_ingest *g, const struct es_dialect *dialect) {
     g->dialect = *dialect;
-    g->in.encoding = dialect->encoding;
+    g->in.converter.encoding = dialect->encoding;
     prepare_line_ends(g);
 }
 
@@ -512,6 +512,8 @@ enum es_ingest_result es_ingest_next(struct es_ingest *g, struct esdb_new_event 
     default:
         answer = es_ingest_next_raw(g, e);
     }
+    if (answer == ES_INGEST_EVENT && es_ingest_refuse_rejected(g, in->at + g->event_at, in->at + in->begin))
+        return ES_INGEST_BAD;
     return answer == ES_INGEST_EVENT && g->o->source.at ? take_source(g, e) : answer;
 }
 

@@ -53,6 +53,8 @@ enum es_ingest_result es_ingest_take_mapped(struct es_ingest *g, struct esdb_tex
 
 /* Like es_ingest_bad_syntax(), with advice. The second returns ES_INGEST_MORE if a byte order mark may be arriving. */
 enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at, const char *encoding);
+/* Returns whether this part of the input had bytes that are invalid in its encoding. `bad` then describes the first. */
+bool es_ingest_refuse_rejected(struct es_ingest *g, const char *from, const char *to);
 enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, const char *what);
 
 /* ---- ingest_skip.c ---- */

@@ -19,6 +19,14 @@ enum es_ingest_result es_ingest_bad_encoding(struct es_ingest *g, const char *at
     return ES_INGEST_BAD;
 }
 
+bool es_ingest_refuse_rejected(struct es_ingest *g, const char *from, const char *to) {
+    const char *at = es_input_find_rejected(&g->in, from, to);
+
+    if (at)
+        es_ingest_bad(g, at, ES_REJECTED_BYTES, g->in.converter.encoding);
+    return at != NULL;
+}
+
 static bool is_invalid_utf8(const struct es_input *in, const char *at) {
     const char *end = in->at + in->end;
 
@@ -58,7 +66,8 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
 
     if (!is_other && is_invalid_utf8(in, at) && es_reads_json(g->o))
         remedy = remedy_for_bytes(g);
-    es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
+    if (!es_ingest_refuse_rejected(g, at, at + (at < in->at + in->end)))
+        es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;
     return ES_INGEST_BAD;
 }

@@ -15,7 +15,7 @@
 
 void es_input_release(struct es_input *in) {
     free(in->at);
-    es_buffer_release(&in->unconverted);
+    es_converter_release(&in->converter);
     *in = (struct es_input){0};
 }
 
@@ -148,52 +148,61 @@ static int add_bytes(struct es_input *in, const char *bytes, size_t len) {
     return 0;
 }
 
-/* Adds what can be converted of in->unconverted. */
-static int convert(struct es_input *in) {
-    struct esdb_text rest = es_buffer_text(&in->unconverted);
-    size_t room, made = 1;
+/* Returns how many of the rejected places are before an offset. */
+static size_t count_rejected_before(const struct es_input *in, uint64_t offset) {
+    const uint64_t *places = (const void *)in->converter.rejected.at;
+    size_t low = 0, high = in->converter.rejected.len / sizeof *places;
 
-    if (in->may_have_mark && !fmt_marked_encoding(rest, in->eof, &in->encoding))
-        return 0;
-    in->may_have_mark = false;
-    if (in->encoding == FMT_UTF8) {
-        int rc = add_bytes(in, rest.at, rest.len);
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
 
-        es_buffer_release(&in->unconverted);
-        return rc;
+        if (places[middle] < offset)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    while (rest.len > 0 && made > 0) {
-        char *at = es_input_room(in, &room);
-
-        if (!at)
-            return -ENOMEM;
-        made = fmt_to_utf8(in->encoding, &rest, in->eof, at, room);
-        in->end += made;
-    }
-    if (rest.len > 0)
-        memmove(in->unconverted.at, rest.at, rest.len);
-    in->unconverted.len = rest.len;
-    return 0;
+    return low;
 }
 
-static int add_as_utf8(struct es_input *in, const char *bytes, size_t len) {
+const char *es_input_find_rejected(const struct es_input *in, const char *from, const char *to) {
+    const uint64_t *places = (const void *)in->converter.rejected.at;
+    size_t first = count_rejected_before(in, in->base + (uint64_t)(from - in->at));
+
+    return first < count_rejected_before(in, in->base + (uint64_t)(to - in->at)) ? in->at + (places[first] - in->base)
+                                                                                 : NULL;
+}
+
+static void forget_passed_rejected(struct es_input *in) {
+    struct es_buffer *places = &in->converter.rejected;
+    size_t passed = count_rejected_before(in, in->base) * sizeof(uint64_t);
+
+    places->len -= passed;
+    if (passed > 0)
+        memmove(places->at, places->at + passed, places->len);
+}
+
+static int add_as_utf8(struct es_input *in, struct esdb_text next, struct esdb_error *err) {
+    struct es_buffer converted = {0};
     size_t room;
+    int rc = 0;
 
     if (!in->at && !es_input_room(in, &room))
-        return -ENOMEM;
-    in->eof = len == 0;
-    if (in->may_have_mark && in->unconverted.len == 0)
-        in->may_have_mark = !fmt_marked_encoding((struct esdb_text){bytes, len}, in->eof, &in->encoding);
-    if (!in->may_have_mark && in->encoding == FMT_UTF8)
-        return add_bytes(in, bytes, len);
-    if (len > 0 && es_buffer_add(&in->unconverted, bytes, len) != 0)
-        return -ENOMEM;
-    return convert(in);
+        return es_fail(err, -ENOMEM, "the input");
+    in->eof = next.len == 0;
+    if (!es_converter_passes(&in->converter, next)) {
+        forget_passed_rejected(in);
+        rc = es_convert(&in->converter, next, &converted, err);
+        next = es_buffer_text(&converted);
+    }
+    if (rc == 0 && add_bytes(in, next.at, next.len) != 0)
+        rc = es_fail(err, -ENOMEM, "the input");
+    es_buffer_release(&converted);
+    return rc;
 }
 
-int es_input_add(struct es_input *in, const char *bytes, size_t len) {
+int es_input_add(struct es_input *in, const char *bytes, size_t len, struct esdb_error *err) {
     uint64_t before = in->base + in->end;
-    int rc = add_as_utf8(in, bytes, len);
+    int rc = add_as_utf8(in, (struct esdb_text){bytes, len}, err);
 
     if (in->line_ends.kind == FMT_ENDS_ARE_UNKNOWN && in->base + in->begin > 0)
         in->line_ends.kind = FMT_ENDS_ARE_KEPT;

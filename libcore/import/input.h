@@ -9,8 +9,7 @@
 
 #include "format/checksum.h"
 #include "format/text/line_ends.h"
-#include "format/text/to_utf8.h"
-#include "libcore/base/buffer.h"
+#include "libcore/base/to_utf8.h"
 #include "libcore/import/line_hash.h"
 
 #define ES_RECORD_SEPARATOR '\x1e' /* RFC 7464 */
@@ -28,9 +27,7 @@ struct es_input {
     XXH64_state_t sum; /* of the counted bytes */
     bool has_hash;
     struct es_line_hash hash; /* of the counted bytes */
-    bool may_have_mark;       /* it is text, and a byte order mark can still set the encoding */
-    enum fmt_encoding encoding;
-    struct es_buffer unconverted;
+    struct es_converter converter;
     struct fmt_line_ends line_ends; /* they are kept if anything is consumed while they are unknown */
 };
 
@@ -55,8 +52,11 @@ void es_input_release(struct es_input *in);
  * memory. */
 char *es_input_room(struct es_input *in, size_t *len);
 
-/* Adds the next bytes, which may already be in that room; none: the input ends. 0 or -ENOMEM. */
-int es_input_add(struct es_input *in, const char *bytes, size_t len);
+/* Adds the next bytes, which may already be in that room; none: the input ends. */
+int es_input_add(struct es_input *in, const char *bytes, size_t len, struct esdb_error *err);
+
+/* Returns the first character from `from` to before `to` that stands for bytes which are invalid in the encoding, or NULL. */
+const char *es_input_find_rejected(const struct es_input *in, const char *from, const char *to);
 
 /* Consumes the marks that come before JSON, with the white space around them: UTF-8 byte order marks, at the start and where
  * files were concatenated, and the record separators of RFC 7464. Returns false, and consumes nothing, if there is none. */

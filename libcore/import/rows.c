@@ -442,6 +442,8 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
     }
     if (o->fields != r->count && (!g->dialect.is_ragged || o->fields > COLUMNS_MAX || has_open_quote(g, p)))
         return refuse_count(g, p, o);
+    if (es_ingest_refuse_rejected(g, p.at, p.at + len))
+        return ES_INGEST_BAD;
     if (!fmt_utf8_valid(p.at, len, NULL))
         return es_ingest_bad(g, p.at, "the row %s",
                              es_input_has_utf8_character(&g->in) ? "is not UTF-8, although other text here is"

@@ -348,6 +348,8 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
         answer = next_field(g, p, &f);
         if (answer != ES_INGEST_EVENT)
             return answer;
+        if (!g->dialect.has_no_header && es_ingest_refuse_rejected(g, at, p->at))
+            return ES_INGEST_BAD;
         if (!fmt_utf8_valid(f.text.at, f.text.len, NULL))
             return es_ingest_bad(g, header, "the header " NOT_UTF8);
         r->is_spaced |= r->count > 0 && f.text.len > 0 && *f.text.at == ' ';

@@ -116,7 +116,7 @@ static int take_events(struct es_framer *f, struct esdb_text events, struct esdb
     for (size_t number = 1; fmt_json_element(&w, &event); number++) {
         if (*event.at != '{')
             return es_fail(err, ESDB_EINVALID, "event %zu: must be an object", number);
-        if (es_input_add(&f->ingest.in, event.at, event.len) != 0)
+        if (es_input_add(&f->ingest.in, event.at, event.len, NULL) != 0)
             return es_fail(err, -ENOMEM, "event %zu", number);
         enum es_framer_state state = es_framer_fill(f, true);
 

@@ -7,7 +7,9 @@
 #include "libcore/base/error.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/number.h"
+#include "libcore/base/to_utf8.h"
 #include "libcore/options/value.h"
+#include "libcore/os/c_locale.h"
 
 const struct es_option es_append_event_options[] = {
     {'d', "data", "KEY=VALUE", "set a field of the data to a number, true, false, null or text; or give a JSON object",
@@ -51,8 +53,9 @@ const struct es_option es_append_input_options[] = {
      OPT_QUOTES, .flags = ES_REST | ES_REPEATS},
     {0, "exact", NULL, "a quoted field is text and an empty one is missing, as esdb-read --exact writes them",
      OPT_EXACT_ROWS, .flags = ES_REST},
-    {0, "encoding", "NAME", "of text without a byte order mark: utf-8 (default), utf-16le, utf-16be or windows-1252",
-     OPT_ENCODING, .flags = ES_REST | ES_ONCE, .other_names = "--charset --from-code"},
+    {0, "encoding", "NAME",
+     "of text without a byte order mark: utf-8 (default), windows-1252, or any name that iconv knows", OPT_ENCODING,
+     .flags = ES_REST | ES_ONCE, .other_names = "--charset --from-code"},
     {0, "map", "KEY=PATH", "take type, stream, id, time, data or metadata.NAME from a field or column", OPT_MAP,
      .flags = ES_REST | ES_REPEATS,
      .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME",
@@ -209,10 +212,10 @@ static int set_header_line(struct es_dialect *d, const char *value, struct esdb_
 }
 
 static int set_encoding(struct es_dialect *d, const char *value, struct esdb_error *err) {
-    int choice = 0, rc = es_parse_choice(value, FMT_ENCODING_NAMES, &choice, err);
+    d->encoding = es_strcasecmp(value, "utf-8") == 0 || es_strcasecmp(value, "utf8") == 0 ? NULL : value;
+    int unit = es_encoding_check(d->encoding, err);
 
-    d->encoding = (enum fmt_encoding)choice;
-    return rc;
+    return unit < 0 ? unit : 0;
 }
 
 static int add_quotes(struct es_dialect *d, const char *value, struct esdb_error *err) {
@@ -397,7 +400,7 @@ int es_append_check_dialect(const struct es_append_arguments *a, struct esdb_err
         return es_fail(err, ESDB_EUSAGE, "--quotes requires --csv or --tsv");
     if (d->decimal_mark && form != ESDB_IMPORT_CSV && form != ESDB_IMPORT_TSV)
         return es_fail(err, ESDB_EUSAGE, "--decimal-mark requires --csv or --tsv");
-    if (d->encoding != FMT_UTF8 && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
+    if (d->encoding && (form == ESDB_IMPORT_RAW || form == ESDB_IMPORT_EVENT))
         return es_fail(err, ESDB_EUSAGE, "--encoding applies only to JSON input, --lines, --csv and --tsv");
     return 0;
 }

@@ -394,6 +394,7 @@ static bool is_data(const struct appending *a) {
 static bool add_piece(struct http_request *r, struct es_buffer *piece) {
     struct appending *a = r->state;
     struct es_input *in = &a->framer.ingest.in;
+    struct esdb_error *err = sv_error();
     size_t room;
     int rc = in->at || es_input_room(in, &room) ? 0 : -ENOMEM; /* the parser needs a buffer, even for nothing */
 
@@ -403,13 +404,13 @@ static bool add_piece(struct http_request *r, struct es_buffer *piece) {
         return false;
     if (rc == 0 && piece->len > 0) {
         a->has_line_feed = a->has_line_feed || memchr(piece->at, '\n', piece->len);
-        rc = es_input_add(in, piece->chars, piece->len);
+        rc = es_input_add(in, piece->chars, piece->len, err);
     }
-    if (!is_data(a) && !a->has_told_charset && in->encoding == FMT_UTF8)
+    if (!is_data(a) && !a->has_told_charset && !in->converter.encoding)
         check_charset(r, es_buffer_text(piece));
     if (rc == 0 && a->body.state == HTTP_BODY_ENDED)
-        rc = es_input_add(in, NULL, 0);
-    return rc == 0 || sv_unavailable(r, "out of memory");
+        rc = es_input_add(in, NULL, 0, err);
+    return rc == -ENOMEM ? sv_unavailable(r, "out of memory") : sv_ok(r, rc);
 }
 
 static void add_input(struct http_request *r) {

@@ -72,6 +72,10 @@ fills_reserved_space() {
     fills_reserved_space UTF-16LE '\xef\xbb\xbf'
 }
 
+@test "reserved NUL bytes do not take the last bytes of a line feed in UTF-32" {
+    fills_reserved_space UTF-32LE '\xef\xbb\xbf'
+}
+
 @test "the random bytes with which shred overwrites a rotated file are not imported" {
     seq 5000 >app.log
     import 'app.log*'

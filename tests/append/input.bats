@@ -139,13 +139,13 @@ esdb-append: nothing was written'
     assert_equal "$(esdb-read s | jq -r .event_type | paste -sd' ')" 'A B C D'
 }
 
-@test "UTF-32, and UTF-16 that is not converted, are refused by name" {
+@test "UTF-16 and UTF-32 that are not converted are refused by name" {
     for encoding in UTF-16 UTF-16LE UTF-16BE UTF-32; do
         printf '{"event_type":"A"}\r\n' | iconv -t "$encoding" >in
         message="$encoding text, and not UTF-8: convert it with iconv -f $encoding -t UTF-8"
         refused "line 1, byte 1: $message" --raw -t T --content-type application/json s <in
         case $encoding in
-        UTF-16) continue ;;
+        UTF-16 | UTF-32) continue ;;
         UTF-16?E) message="$encoding text without a byte order mark: use --encoding ${encoding,,}" ;;
         esac
         refused "line 1, byte 1: $message" s <in

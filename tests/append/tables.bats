@@ -205,7 +205,7 @@ after_advice() {
     printf '{"data":"é"}' | iconv -f UTF-8 -t WINDOWS-1252 >in
     after_advice '--encoding [a-z0-9-]+' '"é"'
     printf '\xff\xfea\0\n\0\0\xd8\n\0' >in
-    advises 'line 2, byte 1: the row is not UTF-8' --csv
+    advises 'line 2, byte 1: the text is not valid in the encoding UTF-16LE' --csv
     seq -f '%.0f😀é€' 30000 >utf8
     { printf '\xfe\xff'; iconv -f UTF-8 -t UTF-16BE <utf8; } | dd obs=4093 status=none | esdb-append -q --lines -t T long
     esdb-read long --output data | cmp - utf8

@@ -45,7 +45,7 @@ static struct outcome parse(enum esdb_import_form form, bool skips, const char *
         size_t part = len - done < piece ? len - done : piece;
 
         assert(!g.in.eof);
-        rc = es_input_add(&g.in, at + done, part);
+        rc = es_input_add(&g.in, at + done, part, NULL);
         done += part;
         if (rc == 0)
             result = take_events(&g, &out);

@@ -2,6 +2,7 @@
  * on where the pieces of the input end. Which titles are skipped never depends on that. */
 #include <assert.h>
 
+#include "format/text/encoding.h"
 #include "libcore/import/ingest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -27,7 +28,7 @@ static struct outcome parse(struct esdb_text text, enum esdb_import_form form, c
         struct esdb_new_event e;
 
         assert(!g.in.eof);
-        rc = es_input_add(&g.in, text.at + done, part);
+        rc = es_input_add(&g.in, text.at + done, part, NULL);
         done += part;
         while (rc == 0 && (result = es_ingest_next(&g, &e, true)) == ES_INGEST_EVENT) {
             assert(fmt_json_scan(e.data.at, e.data.len, &value, &err) == FMT_JSON_OK);
@@ -45,8 +46,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 2)
         return 0;
     struct esdb_text text = {(const char *)data + 1, size - 1};
-    struct es_dialect dialect = {.encoding = (enum fmt_encoding)(*data & 3),
-                                 .decimal_mark = ",."[size % 3], /* or none */
+    const char *marked = NULL;
+
+    fmt_marked_encoding(text, true, &marked);
+    if (marked) /* it would start a helper */
+        return 0;
+    struct es_dialect dialect = {.decimal_mark = ",."[size % 3], /* or none */
                                  .is_exact = *data & 4,
                                  .is_ragged = *data & 16,
                                  .has_backslashes = *data & 64,

@@ -91,6 +91,16 @@ make_shop() {
     assert_output --partial 'the locale C.UTF-8 is missing'
 }
 
+@test "the portable archive converts text with its own modules for iconv" {
+    needs_root
+    enter_bare_root
+    esdb-init shop
+    echo 日本 | iconv -f UTF-8 -t UTF-16 | esdb-append -q -S shop --lines -t T s
+    echo 日本 | iconv -f UTF-8 -t EUC-JP | esdb-append -q -S shop --lines -t T --encoding euc-jp s
+    run -0 esdb-read -S shop s --output data
+    assert_output $'日本\n日本'
+}
+
 @test "the portable archive runs a jq program with a regular expression, also through symbolic links" {
     needs_root
     enter_bare_root

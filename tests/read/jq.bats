@@ -153,10 +153,11 @@ esdb-read: try 'esdb-read --help'"
     done
     run diff expected <(esdb-read order-1 --jq-file <(tr '\n' '\r' <totals.jq))
     assert_success
-    iconv -t UTF-16 totals.jq >wide.jq
+    run -0 diff expected <(esdb-read order-1 --jq-file <(iconv -t UTF-16 totals.jq))
+    iconv -t UTF-16LE totals.jq >wide.jq
     run_split esdb-read order-1 --jq-file wide.jq
     assert_equal "$status" 2
-    assert_equal "${stderr%%$'\n'*}" 'esdb-read: --jq-file: wide.jq: is UTF-16 text, and not UTF-8: convert it with iconv -f UTF-16 -t UTF-8'
+    assert_equal "${stderr%%$'\n'*}" 'esdb-read: --jq-file: wide.jq: UTF-16LE text, and not UTF-8: convert it with iconv -f UTF-16LE -t UTF-8'
     iconv -t LATIN1 totals.jq >latin.jq
     run_split esdb-read order-1 --jq-file latin.jq
     assert_equal "$status" 2

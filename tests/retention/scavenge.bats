@@ -300,10 +300,13 @@ system() {
 @test "a plan saved on Windows is accepted, or refused with its encoding named" {
     events 5 a | esdb-append -q
     esdb-scavenge --plan --no-require-snapshot --keep 1 a >plan.json
-    run_split esdb-scavenge --apply - < <(iconv -t UTF-16 plan.json)
-    assert_message 8 'esdb-scavenge: -: is UTF-16 text, and not UTF-8: convert it with iconv -f UTF-16 -t UTF-8'
+    run_split esdb-scavenge --apply - < <(iconv -t UTF-16LE plan.json)
+    assert_message 8 'esdb-scavenge: -: UTF-16LE text, and not UTF-8: convert it with iconv -f UTF-16LE -t UTF-8'
     sed '1s/^/\xef\xbb\xbf/;s/$/\r/' plan.json | esdb-scavenge -q --apply -
     assert_equal "$(versions a)" '4 '
+    events 5 b | esdb-append -q
+    esdb-scavenge --plan --no-require-snapshot --keep 1 b | iconv -t UTF-16 | esdb-scavenge -q --apply -
+    assert_equal "$(versions b)" '4 '
 }
 
 @test "invalid plans, and those of another store, are refused" {

@@ -139,6 +139,7 @@ put() {
     for v in 0 1 2; do esdb-read a --versions "$v" --output data; done >parts
     run bash -c "sed '1s/^/\xef\xbb\xbf/;s/\$/\r/' parts | esdb-fold --merge"
     whole=$output
+    assert_equal "$(iconv -f UTF-8 -t UTF-16 parts | esdb-fold --merge)" "$(esdb-fold --merge <parts)"
     run bash -c "esdb-fold --merge <parts"
     assert_equal "$output" "$whole"
     assert_output "$(esdb-fold a)"

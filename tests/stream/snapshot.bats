@@ -170,14 +170,19 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_output ''
 }
 
-@test "JSON with a byte order mark is JSON; in UTF-16 it is refused by name" {
+@test "JSON with a byte order mark is JSON; in UTF-16 without one it is refused by name" {
     save 1 "$(printf '\xef\xbb\xbf{ "a" : 1 }')"
     run esdb-snapshot load orders-1
     assert_output '{"a":1}'
     run_split save 2 "$(printf '\xef\xbb\xbf {"a":1')"
     assert_message 8 'esdb-snapshot: line 1, byte 11: unexpected end of input (--raw saves the state as bytes)'
-    run_split bash -c "iconv -t UTF-16 <<<'{}' | esdb-snapshot save --version 1 orders-1"
-    assert_message 8 'esdb-snapshot: standard input: UTF-16 text, and not UTF-8: convert it with iconv -f UTF-16 -t UTF-8 (--raw saves it as it is)'
+    iconv -t UTF-16 <<<'{ "a": "é" }' >wide
+    esdb-snapshot save -q --version 1 orders-1 <wide
+    assert_equal "$(esdb-snapshot load orders-1)" '{"a":"é"}'
+    esdb-snapshot save -q --raw --version 2 orders-1 <wide
+    esdb-snapshot load orders-1 | cmp - wide
+    run_split bash -c "iconv -t UTF-16LE <<<'{}' | esdb-snapshot save --version 1 orders-1"
+    assert_message 8 'esdb-snapshot: standard input: UTF-16LE text, and not UTF-8: convert it with iconv -f UTF-16LE -t UTF-8 (--raw saves it as it is)'
 }
 
 @test "a state of 100 MB is refused with the limit named; so is one that does not fit into an event" {
