@@ -63,7 +63,7 @@ work_together() {
 }
 
 @test "clients of 1.5.0 work with today's server" {
-    needs_release 1.5.0 esdb-append esdb-read esdb-tail esdb-snapshot
+    needs_release 1.5.0 esdb-append esdb-read esdb-tail esdb-snapshot esdb-http
     work_together "$PATH" "$OLD:$PATH"
 }
 
