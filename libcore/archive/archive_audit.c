@@ -359,15 +359,19 @@ static const char *find_unseen_place(const struct auditor *x, const struct es_ar
     return NULL;
 }
 
-/* Whoever verifies a single place may go on to copy it over its backup, and must not take it for complete. */
+#define MAY_BE_MISSING "%s: is missing from %s, unless it is in %s, which was not checked"
+
+/* What a single place has is still verified. But a strict job may go on to copy it over its backup, and must not take it for complete. */
 static void doubt_verified_place(struct auditor *x, const struct es_archive_gap *gap, const char *unseen) {
     if (!x->request->verified || x->request->verified->set)
         return;
     for (ES_EACH(es_archive_place, p, x->rules.notes.places)) {
         if (x->has_doubted || !find_place(x->out, p->where)->is_verified || !es_archive_gap_may_be_in(gap, p))
             continue;
-        es_warn(ES_WARN_MISSING_ARCHIVES, "%s: is missing from %s, unless it is in %s, which was not checked",
-                gap->versions.key, p->where, unseen);
+        if (es_audience()->is_strict)
+            es_warn(ES_WARN_MISSING_ARCHIVES, MAY_BE_MISSING, gap->versions.key, p->where, unseen);
+        else
+            es_hint(MAY_BE_MISSING, gap->versions.key, p->where, unseen);
         x->has_doubted = true;
     }
 }

@@ -82,5 +82,5 @@ newest() {
     $encrypt <tagged 2>warnings >sealed
     [ ! -s warnings ]
     run -0 script -qec "$encrypt <tagged" /dev/null </dev/null
-    assert_output --partial 'warning: esdb cannot act on tags'
+    assert_output --partial 'hint: esdb cannot act on tags'
 }

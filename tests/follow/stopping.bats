@@ -427,7 +427,7 @@ is_stopped() {
 }
 
 @test "at a terminal, a new subscription to the name of a file gets a warning" {
-    local warning='warning: order-notes is a file, and no stream has that name'
+    local warning='hint: order-notes is a file, and no stream has that name'
     touch order-notes log
     events 1 log | esdb-append -q
     start_server
@@ -450,7 +450,7 @@ is_stopped() {
     at_terminal esdb-tail --name n a --once --from end
     assert_output ''
     at_terminal esdb-tail --name n --once --from start
-    assert_output --partial 'warning: n continues at its checkpoint; to move it with --from, add --change'
+    assert_output --partial 'hint: n continues at its checkpoint; to move it with --from, add --change'
     at_terminal esdb-tail --name n --once --from start --change
     assert_output ''
     run -0 esdb-tail --name n --once --from start

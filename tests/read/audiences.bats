@@ -90,7 +90,7 @@ heard_by() {
     esdb-append -q -t info --no-data web
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
     while read -r -a row; do
-        heard_by "${row[0]}" '[removed-events]' "${row[@]:1}" web </dev/null
+        heard_by "${row[0]}" 'in the selected range' "${row[@]:1}" web </dev/null
     done <<'END'
 strict    esdb-read --since 2024-03-01
 strict    esdb-read --until 2024-03-06
@@ -137,8 +137,8 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     printf '{"stream_id":"%s","event_id":"%s","metadata":{"correlation_id":"%s"%s}}\n' \
         a a0 old '' a a1 old '' a a2 old ',"causation_id":"a1"' b b0 new '' | esdb-append -q -t Step
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
-    heard_by strict '[removed-events]' esdb-trace correlated old
-    heard_by strict '[removed-events]' esdb-trace stats old
+    heard_by strict 'in the selected range' esdb-trace correlated old
+    heard_by strict 'in the selected range' esdb-trace stats old
     heard_by person 'omits archives' esdb-trace correlated new
     heard_by nobody esdb esdb-trace correlated old -r -n 1
     heard_by nobody esdb esdb-trace effects a1
@@ -165,10 +165,10 @@ END
     for view in correlated tree; do
         heard_by person 'omits archives' esdb-trace $view recent
         for id in near long slow; do
-            heard_by strict '[removed-events]' esdb-trace $view $id
+            heard_by strict 'in the selected range' esdb-trace $view $id
         done
     done
-    heard_by strict '[removed-events]' esdb-trace actor recent
+    heard_by strict 'in the selected range' esdb-trace actor recent
 }
 
 @test "a strict read with archives in Python fails if its range reaches events that they lack" {

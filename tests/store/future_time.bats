@@ -65,7 +65,7 @@ each_limit() {
 @test "a time that an import may set concerns only a person" {
     jump $((23 * 3600))
     run script -qec 'esdb-read orders --count --until now' /dev/null
-    assert_output --regexp "$WARNING"
+    assert_output --partial 'hint: the time or age leaves out events that are dated in the future'
     finds log ok
     finds log note
     each_limit is_silent
