@@ -26,9 +26,10 @@ fill() {
     seq -f '{"event_type":"T","data":"%080g"}' "$2" | esdb-append -q --timeout 30s --batch 20 "$1"
 }
 
-# Restarts a, which would otherwise remember the frames as they were.
+# Merges nothing. Restarts a, which would otherwise remember the frames as they were.
 scavenge_a() {
-    esdb-scavenge -q --keep 10 --no-require-snapshot old
+    esdb-scavenge -q --no-compact --keep 10 --no-require-snapshot old
+    "$BUILD_DIR/faults/compact_unmerged" a
     kill_node a TERM
     start_node a
     put a 1
@@ -56,7 +57,7 @@ has_recovered() {
     two_nodes
     for shape in 'old 200 0' 'old 20 200' 'kept 20 20'; do
         read -r stream before after <<<"$shape"
-        nights "$((++night))" "$night"
+        unmerged_nights "$((++night))" "$night"
         fill "$stream" "$before"
         stop_c
         [ "$after" = 0 ] || fill kept "$after"

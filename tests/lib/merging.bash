@@ -21,7 +21,7 @@ unmerged_nights() {
     local n
     for n in $(seq "$1" "$2"); do
         append_night "$n"
-        "$BUILD_DIR/faults/erase_unmerged" "$ESDB_STORE" "g$n"
+        "$BUILD_DIR/faults/compact_unmerged" "$ESDB_STORE" "g$n"
     done
 }
 
