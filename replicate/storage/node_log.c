@@ -43,6 +43,7 @@ struct rd_log {
     uint64_t past_first;  /* index of past[0] */
     unsigned turn;        /* of rd_log_close_replaced */
     esdb *sealer;         /* the handle of rd_log_seal; NULL: not open yet */
+    bool sealer_is_stale; /* it may have mapped a file that a fetched segment has replaced */
 };
 
 /* ---- opening ---- */
@@ -409,6 +410,7 @@ void rd_log_lacks(struct rd_log *l, uint64_t *segment, struct es_part_begin *out
 
 int rd_log_install(struct rd_log *l, const struct es_fetched_part *parts, size_t count, struct esdb_error *err) {
     int rc = es_replica_adopt(l->replica, parts, count, err);
+    l->sealer_is_stale = true;
     l->pending.len = 0; /* everything present is committed and in raft/state */
     return rc;
 }
@@ -545,6 +547,11 @@ bool rd_log_must_seal(struct rd_log *l) {
     if (!es_replica_look(l->replica, committed, &f) || f.mark.segment == l->sealed_name)
         return false;
     l->sealed_name = f.mark.segment; /* everything before it is committed */
+    if (l->sealer_is_stale) {
+        esdb_close(l->sealer);
+        l->sealer = NULL;
+        l->sealer_is_stale = false;
+    }
     return true;
 }
 

@@ -91,6 +91,28 @@ has_recovered() {
     assert_equal "$(jq .version tailed)" "$(seq 0 9)"
 }
 
+@test "a node that has replaced a begun segment with part of a merged one indexes the new file" {
+    two_nodes
+    for shape in 'old 200 0' 'old 20 200' 'kept 20 20'; do
+        read -r stream before after <<<"$shape"
+        nights "$((++night))" "$night"
+        fill "$stream" "$before"
+        stop_c
+        [ "$after" = 0 ] || fill kept "$after"
+        fill old 1000
+        esdb-scavenge -q --keep 10 --no-require-snapshot old
+        scavenge_a
+        start_node c
+        has_recovered
+        wait_for 10 verifies_silently c
+    done
+}
+
+verifies_silently() {
+    local said
+    said=$(esdb-verify -q -S "$1" 2>&1) && [ -z "$said" ]
+}
+
 # follow OUTPUT ARGUMENT...
 follow() {
     esdb-tail "${@:2}" >"$1.events" 2>>said 3>&- &
