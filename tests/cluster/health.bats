@@ -240,7 +240,7 @@ frames() {
     says 2 '--deep can only be used with check' health --deep -S alone
     says 2 '--exec requires --watch' check -S alone --exec -- true
     says 2 'missing COMMAND' watch --exec -S alone
-    says 2 '--wait can only be used with' status --wa -S alone
+    says 2 '--wait can only be used with' status --wait -S alone
 }
 
 @test "docs/operating/monitoring-a-cluster.md runs and prints what it shows" {

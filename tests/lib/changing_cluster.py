@@ -188,7 +188,7 @@ class Writers:
                 return
 
     def met_full_disk(self, result):
-        """A leader does not hand over to an earlier version, which says nothing about its disk. It refuses instead."""
+        """A leader with a full disk refuses appends until it has handed over."""
         return self.cluster.shim and 'was not written: No space left on device' in result.stderr
 
     def wait_progress(self, appends=8):

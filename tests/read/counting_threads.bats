@@ -69,7 +69,7 @@ selections_agree() {
     esdb-stream delete c >/dev/null
     selections_agree --count-by stream,type
     selections_agree --count-by stream,type --as-of 35000
-    esdb-scavenge -q --compact
+    esdb-scavenge -q --compact-only
     selections_agree --count-by stream,type
     local files=(store/log/*.log)
     flip "${files[0]}" $((RANDOM * 50 + 2000000))

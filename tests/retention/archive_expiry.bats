@@ -215,7 +215,7 @@ files() {
 
 @test "an expiry and its dry run name the snapshot that still needs the events" {
     events 2 a | esdb-append -q
-    esdb-fold a --reduce '. + 1' --init 0 --save
+    esdb-fold a --reduce '. + 1' --init 0 --save-snapshot
     events 4 a | esdb-append -q
     esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
     run -0 esdb-archive delete -q --before 2200-01-01 --dry-run a
