@@ -34,7 +34,7 @@ _esdb_value() {
     --shared) echo 'group' ;;
     --quotes) echo 'backslash loose' ;;
     --decimal-mark) echo ', .' ;;
-    --encoding) echo 'utf-8 utf-16le utf-16be windows-1250 windows-1251 windows-1252 iso-8859-1 shift_jis gb18030 big5 euc-kr' ;;
+    --encoding) echo 'utf-8 utf-16le utf-16be windows-1250 windows-1251 windows-1252 iso-8859-1 cp932 gb18030 big5 euc-kr' ;;
     --on-error) echo 'stop skip' ;;
     --expect) [ "$argument" = VERSION ] && echo 'any no-stream exists' ;;
     --files | --exclude) echo '<files>' ;;

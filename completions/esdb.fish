@@ -27,7 +27,7 @@ function __esdb_value -a tool option argument
         case --decimal-mark
             echo , .
         case --encoding
-            echo utf-8 utf-16le utf-16be windows-1250 windows-1251 windows-1252 iso-8859-1 shift_jis gb18030 big5 euc-kr
+            echo utf-8 utf-16le utf-16be windows-1250 windows-1251 windows-1252 iso-8859-1 cp932 gb18030 big5 euc-kr
         case --on-error
             echo stop skip
         case --expect

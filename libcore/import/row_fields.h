@@ -16,7 +16,7 @@
 #define IF_BACKSLASHES "if backslashes escape quotes, use --quotes backslash"
 #define NOT_UTF8                                                                                                      \
     "is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise " \
-    "convert it with iconv"
+    "name its encoding"
 
 /* The current place in the rows. */
 struct place {

@@ -60,7 +60,8 @@ const struct es_option es_append_input_options[] = {
      .flags = ES_REST | ES_REPEATS,
      .rest_help = "where other JSON, or a row, has event_type, stream_id, event_id, data or metadata.NAME",
      .other_names =
-         "--type-field --type-from --stream-field --stream-from --id-field --time-field --timestamp --rename --key -k"},
+         "--type-field --type-from --stream-field --stream-from --id-field --time-field --timestamp --rename --key -k "
+         "--time --at"},
     {0, "content-type", "TYPE", "content type for --lines and --raw; application/json is parsed as JSON",
      OPT_CONTENT_TYPE, .flags = ES_REST, .rest_help = "of the data, with lines and raw",
      .other_names = "--mime-type --media-type"},

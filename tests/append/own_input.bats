@@ -115,7 +115,7 @@ esdb-append: 2 events written, 2 bad events skipped'
         < <(printf 'a,b\n1,"2"x\n')
     refused 8 'line 1, byte 3: the header names column "a" twice; rename one; or number the later one with --ragged' --csv -t Row --on-error skip s < <(printf 'a,a\n1,2\n')
     refused 8 'line 2, byte 3: column 2 has a value here, but no name in the header; give it one there, or number it with --ragged' --csv -t Row s < <(printf 'a,\n1,2\n')
-    refused 8 "line 2, byte 1: the row is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise convert it with iconv" --csv -t Row s \
+    refused 8 "line 2, byte 1: the row is not UTF-8; if the file is in Excel's encoding for western languages, use --encoding windows-1252, otherwise name its encoding" --csv -t Row s \
         < <(printf 'a\n\xe4\n')
     refused 8 'line 1, byte 1: UTF-16LE text without a byte order mark: use --encoding utf-16le' --csv -t Row s \
         < <(printf 'a,b\n1,2\n' | iconv -t UTF-16LE)

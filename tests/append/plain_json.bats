@@ -85,7 +85,7 @@ data_of() { esdb-read "$1" --fields data | sed 's/^{"data"://; s/}$//' | paste -
     run -2 esdb-append s -t A -d @file
     assert_output --partial '--json <FILE'
     run -2 esdb-append s -t A --id x --no-data
-    assert_output --partial '--idempotent --event-id ID'
+    assert_output --partial 'use --event-id ID'
     esdb-append -q -t A -d a=1 s
     run -8 esdb-append copy < <(esdb-read s)
     assert_output --partial 'esdb-read --fields event_type,data,metadata'

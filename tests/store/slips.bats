@@ -59,7 +59,7 @@ advises() {
     advises 'unknown option --lim; did you mean --limit?' esdb-read orders --lim 2
     advises 'unknown option --cou; did you mean --count or --count-by?' esdb-read orders --cou
     advises 'unknown option --time; did you mean --timeout?' esdb-read orders --time=5s
-    advises 'did you mean --atomic?' esdb-append -t A --no-data --at 2001-01-01
+    advises 'Or did you mean --atomic?' esdb-append -t A --no-data --at 2001-01-01
     advises 'unknown option --id; use --event-id ID: ' esdb-append -t A --no-data --id 7 orders
     assert_output --partial 'Or did you mean --idempotent?'
     advises 'did you mean --until-end? Otherwise, esdb-read has --until' esdb-tail orders --until 2001-01-01
