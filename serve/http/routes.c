@@ -124,13 +124,26 @@ bool sv_refuse_without_store(struct http_request *r) {
     return sv_problem(r, 404, ES_EXIT_USAGE, "this server has several stores: the path must begin with /stores/NAME");
 }
 
+/* The server's other headers belong to responses. A client that sends one back, such as Esdb-Version, takes it for a condition. */
+static bool check_own_headers(struct http_request *r) {
+    const char *name, *value;
+
+    for (size_t at = 0; (name = sv_next_header(r, &at, &value));)
+        if (strncasecmp(name, "Esdb-", FMT_LEN("Esdb-")) == 0 && strcasecmp(name, HTTP_SEEN) != 0)
+            return sv_invalid(r, "%.100s is not supported with %s %s%s", name, r->route->method, r->route->path,
+                              strcasecmp(name, "Esdb-Version") == 0 && es_has_word(r->route->headers, "If-Match")
+                                  ? "; to expect a version, send it in If-Match"
+                                  : "");
+    return true;
+}
+
 /* A change must not be carried out regardless of a condition, so a route gets only those that it names. If-Match takes the place
  * of If-Unmodified-Since, and the other conditions are only for GET (RFC 9110, section 13.1). That may ignore those which
  * only save a transfer. */
 static bool check_conditions(struct http_request *r) {
     if (strcmp(r->route->method, "GET") == 0)
         return sv_check_headers(r, "If-Match");
-    return sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN) &&
+    return check_own_headers(r) && sv_check_headers(r, "If-Match, If-None-Match, " HTTP_SEEN) &&
            (sv_header(r, "If-Match") || sv_check_headers(r, "If-Unmodified-Since"));
 }
 

@@ -19,6 +19,17 @@ A='{"event_type":"A"}'
     expect 204 POST /streams/order-1
 }
 
+@test "a change refuses the headers of a response, which it would not obey" {
+    start_server
+    expect 200 POST /streams/s -H 'X-Esdb-Version: 7' -d '{"event_type":"A"}'
+    expect 400 POST /streams/s -H 'esdb-version: 0' -d '{"event_type":"A"}'
+    assert_output --partial 'to expect a version, send it in If-Match'
+    expect 400 POST /events -H 'Esdb-Expect: 0' -d '{"stream_id":"s","event_type":"A"}'
+    expect 400 DELETE /streams/s -H 'Esdb-Version: 7'
+    expect 200 GET /streams/s -H 'Esdb-Version: 0'
+    assert_equal "$(esdb-read s --count)" 1
+}
+
 @test "a body may be an array, CloudEvents, lines, rows or bytes" {
     start_server
     expect 200 POST /streams/s -d ' [ {"event_type":"A","data":"]\",{"} , {"event_type":"B","data":[{}]} ] '
