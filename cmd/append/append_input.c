@@ -164,8 +164,16 @@ static void read_all(struct run *r) {
     r->a->cut = cmd_stopped; /* what was already read is imported, so that nothing of a pipe is lost */
 }
 
+/* Unlike an empty pipe, this input can never have an event. It is what a job of cron or systemd gets. */
+static bool reads_null_device(void) {
+    struct stat input, null;
+
+    return fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && stat("/dev/null", &null) == 0 &&
+           input.st_rdev == null.st_rdev;
+}
+
 /* Checks whether the name of a new stream is probably a mistake: a pattern, as other tools accept, or the name of a
- * file. Returns 0, or an exit status if the user at a terminal would wait in vain for the file to be read. */
+ * file. Returns 0, or an exit status if the file was meant to be read, since no other input will come. */
 static int check_name(const struct cmd_append *a, esdb *db) {
     struct esdb_text name = a->import.stream_id;
     bool is_text = a->import.form == ESDB_IMPORT_LINES || a->import.form == ESDB_IMPORT_RAW;
@@ -187,6 +195,12 @@ static int check_name(const struct cmd_append *a, esdb *db) {
     if (isatty(STDIN_FILENO)) {
         cmd_message("%s is a file, not a stream; to import it, use esdb-append <%s", name.at, ES_SHELL_TEXT(name));
         return ES_EXIT_USAGE;
+    }
+    if (!is_text && reads_null_device()) {
+        es_failure(ES_WARN_DOUBTFUL_ARGUMENT,
+                   "nothing was appended, because standard input is /dev/null; to import the file, use esdb-append <%s",
+                   ES_SHELL_TEXT(name));
+        return cmd_finish_warnings(0);
     }
     if (!is_text) /* a log file and its stream may well have the same name */
         es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
@@ -293,14 +307,6 @@ static bool expects_unnamed(const struct esdb_import_options *o) {
     return false;
 }
 
-/* Unlike an empty pipe, this input can never have an event. It is what a job of cron or systemd gets. */
-static bool reads_null_device(void) {
-    struct stat input, null;
-
-    return fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && stat("/dev/null", &null) == 0 &&
-           input.st_rdev == null.st_rdev;
-}
-
 /* Reports that the input contained no events. */
 static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
     bool is_typed = names_one_event(o);
@@ -309,9 +315,9 @@ static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
         cmd_message("no events on standard input: --expect needs a STREAM");
         return ES_EXIT_USAGE;
     }
-    if (o->event_type.at && reads_null_device())
-        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "nothing was appended, because standard input is /dev/null; %s",
-                is_typed ? "--no-data appends an event without data" : "redirect the input with <FILE");
+    if ((o->event_type.at || o->map_count > 0) && reads_null_device())
+        es_failure(ES_WARN_DOUBTFUL_ARGUMENT, "nothing was appended, because standard input is /dev/null; %s",
+                   is_typed ? "--no-data appends an event without data" : "redirect the input with <FILE");
     else if (!o->resume && !is_quiet)
         cmd_message("no events on standard input%s", is_typed ? "; --no-data appends an event without data" : "");
     return 0;
@@ -348,7 +354,7 @@ static int conclude(const struct run *r, int rc, const struct esdb_import_result
                     result->events, result->events == 1 ? " is" : "s are", result->last_position, result->lines);
     if (rc == ESDB_EUNAVAILABLE || rc == ESDB_EUNKNOWN)
         say_dropped(r, result, rc);
-    if (rc == ESDB_EINCOMPLETE && es_audience_check(es_audience(), NULL) != 0)
+    if (rc == ESDB_EINCOMPLETE && result->events == 0)
         cmd_message("nothing was written");
     else if (result->skipped > 0 || (is_input && result->found > 0) || (rc != 0 && result->events > 0) ||
              r->is_unsorted || (r->a->sorts && rc != 0 && !is_unknown(rc)))
@@ -407,6 +413,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     struct run r = {.a = a, .input.plain = a->import.form == ESDB_IMPORT_RAW, .begin_ms = es_monotonic_ms()};
     struct esdb_import_options options = a->import;
     struct esdb_import_result result;
+    struct cmd_source_use use = {.fd = -1};
     struct esdb_error err = {0};
     int rc;
 
@@ -447,13 +454,14 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         expect_seen(r.import, a->seen[i], &err);
     r.continuing_needs = es_import_continuing_needs(r.import);
     r.is_unsorted = es_import_is_unsorted(r.import);
+    if (options.source.at && es_import_has_found(r.import))
+        cmd_source_use_begin(&use, &options, r.input_hash);
     rc = esdb_import_close(r.import, &result, &err);
+    cmd_source_use_end(&use, rc == 0 && result.events > 0);
     r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];
     cmd_progress_end(&r.progress);
     if (!is_overtaken(rc, &err))
         note_status(a, db, rc != 0 ? esdb_exit_status(rc) : r.status);
-    if (rc == 0 && options.source.at && result.events > 0)
-        cmd_check_reused_source(&options, r.input_hash);
     if (rc == 0 && r.status == 0 && !a->cut)
         es_import_hint_at_deletion(db, &options, &a->dialect);
     summarize(&r, &result);

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "cmd/common/cmd.h"
@@ -14,12 +13,6 @@
 #include "libcore/os/input_mark.h"
 
 #define PLACES 16384
-
-struct note {
-    uint64_t key;     /* of the run, the store and the source */
-    uint64_t content; /* of the arguments and the input */
-    uint64_t stream;  /* of the operand; 0: there is none */
-};
 
 uint64_t cmd_hash_input(uint64_t hash, struct esdb_text input) {
     for (size_t i = 0; i < input.len; i++)
@@ -41,15 +34,15 @@ static uint64_t add_store(uint64_t hash) {
     return hash;
 }
 
-static struct note make_note(const struct esdb_import_options *o, uint64_t run, uint64_t input_hash) {
+static struct cmd_source_note make_note(const struct esdb_import_options *o, uint64_t run, uint64_t input_hash) {
     const struct cmd_args *args = cmd_command_line()->args;
-    struct note n = {.key = add_text(fmt_fold(run, o->source_position), o->source), .content = input_hash};
+    struct cmd_source_note n = {.key = add_text(fmt_fold(run, o->source_position), o->source), .content = input_hash};
 
     n.key = add_store(n.key);
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
         n.content = add_text(add_text(n.content, fmt_text(g->option)), fmt_text(g->value ? g->value : ""));
     if (args->count > 0)
-        n.stream = add_text(0, fmt_text(args->operands[0]));
+        n.content = add_text(n.content, fmt_text(args->operands[0]));
     return n;
 }
 
@@ -74,32 +67,31 @@ static int open_notes(uint64_t *run) {
     return fd;
 }
 
-/* Leaves the note, unless there is one with its key. Returns whether there is, in *earlier. */
-static bool exchange_note(int fd, const struct note *own, struct note *earlier) {
-    const off_t at = (off_t)(own->key % PLACES * sizeof *own);
-
-    if (flock(fd, LOCK_EX) != 0) /* the appends may run side by side */
-        return false;
-    if (pread(fd, earlier, sizeof *earlier, at) == sizeof *earlier && earlier->key == own->key)
-        return true;
-    (void)!pwrite(fd, own, sizeof *own, at);
-    return false;
+static off_t place_of(const struct cmd_source_note *n) {
+    return (off_t)(n->key % PLACES * sizeof *n);
 }
 
-void cmd_check_reused_source(const struct esdb_import_options *o, uint64_t input_hash) {
-    struct note earlier;
+void cmd_source_use_begin(struct cmd_source_use *use, const struct esdb_import_options *o, uint64_t input_hash) {
+    struct cmd_source_note earlier;
     uint64_t run;
-    const int fd = open_notes(&run);
 
-    if (fd < 0)
+    if ((use->fd = open_notes(&run)) < 0)
         return;
-    const struct note own = make_note(o, run, input_hash);
-    const bool is_second = exchange_note(fd, &own, &earlier);
-    close(fd);
-    if (!is_second || (earlier.content == own.content && earlier.stream == own.stream))
+    use->note = make_note(o, run, input_hash);
+    const struct flock lock = {.l_type = F_WRLCK, .l_start = place_of(&use->note), .l_len = sizeof earlier};
+
+    if (fcntl(use->fd, F_OFD_SETLKW, &lock) != 0 ||
+        pread(use->fd, &earlier, sizeof earlier, lock.l_start) != sizeof earlier)
         return;
-    if (own.stream != 0 && earlier.stream != 0 && own.stream != earlier.stream) /* the import has warned of that */
+    if (earlier.key == use->note.key && earlier.content != use->note.content)
+        es_failure(ES_WARN_IDEMPOTENCY, "this command has already used the same --source for a different append; "
+                                        "each needs its own, as in --source \"stock.$ESDB_SOURCE\"");
+}
+
+void cmd_source_use_end(struct cmd_source_use *use, bool has_succeeded) {
+    if (use->fd < 0)
         return;
-    es_warn(ES_WARN_IDEMPOTENCY, "this command has used the same --source for two different appends, so only one was "
-                                 "written; each needs its own, as in --source \"stock.$ESDB_SOURCE\"");
+    if (has_succeeded)
+        (void)!pwrite(use->fd, &use->note, sizeof use->note, place_of(&use->note));
+    close(use->fd);
 }

@@ -14,7 +14,21 @@
 /* Extends a hash, which begins as 0. The result does not depend on how the input is divided. */
 uint64_t cmd_hash_input(uint64_t hash, struct esdb_text input);
 
-/* Call it after an append with --source has succeeded. Warns if a different one did so earlier in this run. */
-void cmd_check_reused_source(const struct esdb_import_options *o, uint64_t input_hash);
+struct cmd_source_note {
+    uint64_t key;     /* of the run, the store and the source */
+    uint64_t content; /* of the arguments and the input */
+};
+
+struct cmd_source_use {
+    int fd; /* of the notes, with a lock on the place of this one; -1: none is to be left */
+    struct cmd_source_note note;
+};
+
+/* Call it before an append with --source writes. Gives a failure if a different one has succeeded earlier in this run. Appends that
+ * run side by side wait for each other here. */
+void cmd_source_use_begin(struct cmd_source_use *use, const struct esdb_import_options *o, uint64_t input_hash);
+
+/* An append that has failed leaves no note, so that the command can try another one. */
+void cmd_source_use_end(struct cmd_source_use *use, bool has_succeeded);
 
 #endif

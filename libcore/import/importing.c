@@ -75,6 +75,10 @@ bool es_import_is_unsorted(esdb_import *i) {
     return es_import_framer(i)->is_unsorted;
 }
 
+bool es_import_has_found(esdb_import *i) {
+    return es_import_framer(i)->found > 0;
+}
+
 const char *es_import_continuing_needs(esdb_import *i) {
     return es_ingest_continuing_needs(&es_import_framer(i)->ingest);
 }

@@ -42,6 +42,9 @@ void es_import_sync_standard_input(esdb_import *i);
 /* Returns whether an event so far was older than the one before it, in an import that does not sort. */
 bool es_import_is_unsorted(esdb_import *i);
 
+/* Returns whether the input so far has had an event. */
+bool es_import_has_found(esdb_import *i);
+
 /* Returns the end of the advice to continue with line N; a constant. */
 const char *es_import_continuing_needs(esdb_import *i);
 

@@ -202,7 +202,9 @@ at_terminal() {
     assert_regex "$output" '^esdb-append: 10000 events appended in 3 frames, up to position 9999, in [0-9.]+ s$'
     at_terminal 'head -n 1 events.jsonl >one; esdb-append <one'
     assert_output 'Appended 1 event to s at version 10000 (position 10000).'
-    run_split esdb-append events.jsonl </dev/null
+    run -9 esdb-append events.jsonl </dev/null
+    assert_output --partial 'standard input is /dev/null; to import the file, use esdb-append <events.jsonl [doubtful-argument]'
+    run_split esdb-append events.jsonl < <(:)
     assert_message 0 'esdb-append: warning: events.jsonl is taken as the name of a new stream; to import the file, use esdb-append <events.jsonl instead [doubtful-argument]
 esdb-append: no events on standard input'
 }

@@ -69,10 +69,12 @@ data_of() { esdb-read "$1" --fields data | sed 's/^{"data"://; s/}$//' | paste -
     assert_equal "$(esdb-read s --select '.metadata.n == 1' --count)" 1
 }
 
-@test "a type with /dev/null as input gets a warning even with -q, and an empty pipe does not" {
-    run -0 esdb-append -q -t Done jobs </dev/null
+@test "a type with /dev/null as input fails even with -q, and an empty pipe does not" {
+    run -9 esdb-append -q -t Done jobs </dev/null
     assert_output --partial '--no-data appends an event without data [doubtful-argument]'
-    run -9 esdb-append -q --strict -t Done jobs </dev/null
+    run -9 esdb-append -q --map type=.kind jobs </dev/null
+    run -0 esdb-append -q --no-warn doubtful-argument -t Done jobs </dev/null
+    run -0 esdb-append -q --expect no-stream jobs </dev/null
     run -0 esdb-append -q --strict -t Done jobs < <(:)
     assert_output ''
 }

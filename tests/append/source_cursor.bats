@@ -38,7 +38,7 @@ killed_at_sync() {
     rows 6 7 | import --after 5
     assert_equal "$(esdb-read rows --output data | xargs)" '1 2 3 4 5 6 7'
     before=$(esdb-read --all --system --count)
-    assert_empty_stdout import --after 7 </dev/null
+    assert_empty_stdout import --after 7 < <(:)
     assert_equal "$(esdb-read --all --system --count)" "$before"
 }
 

@@ -128,19 +128,24 @@ handle() {
     refute_output --partial 'left out'
 }
 
-@test "two different appends with one --source in one run of a command get a warning" {
-    local append='esdb-append -q --source "$ESDB_SOURCE"'
+@test "the second of two different appends with one --source in one run of a command fails" {
+    local append='esdb-append -q --source "$ESDB_SOURCE"' report='|| echo "status $?"'
     start_server
-    for script in "$append -t A --no-data out; $append -t B --no-data out" \
-        "echo a | $append --lines -t A out & echo b | $append --lines -t A out; wait" \
-        "$append -S $URL -t A -d n=1 out; $append -S $URL -t A -d n=2 out"; do
+    for script in "$append -t A --no-data out; $append -t B --no-data out $report" \
+        "$append -t A --no-data out; $append -t A --no-data other $report" \
+        "echo a | $append --lines -t A out $report & echo b | $append --lines -t A out $report; wait" \
+        "$append -S $URL -t A -d n=1 out; $append -S $URL -t A -d n=2 out $report"; do
         handle "$script" --workers 2
-        assert_equal "$(grep -c 'the same --source for two different appends' <<<"$output") ${#lines[@]}" '3 3'
+        assert_equal "$(grep -c 'the same --source for a different append' <<<"$output") $(grep -c 'status 9' <<<"$output")" '3 3'
         esdb-sub remove n
     done
     assert_equal "$(esdb-read out --count)" 3
-    handle "$append -t A --no-data out; $append -t A --no-data other"
-    assert_equal "$(grep -c 'already used for another stream' <<<"$output") ${#lines[@]}" '3 3'
+}
+
+@test "an append that has failed or had no events does not use its --source up" {
+    local append='esdb-append -q --source "$ESDB_SOURCE" -t A out'
+    handle "$append --no-data --expect 99; true | $append && $append --no-data && true | $append"
+    assert_equal "$(esdb-read out --count)" 3
 }
 
 @test "a repeated command with another result is silent, and so are separate sources and stores" {
