@@ -135,8 +135,10 @@ static int import_text(struct cmd_file_importer *i, struct cmd_log_reader *reade
 
     i->is_unreadable = es_import_is_unreadable(import);
     rc = esdb_import_close(import, &result, err);
+    bool is_of_input = rc == ESDB_EINVALID || (rc == ESDB_EINCOMPLETE && es_audience_check(es_audience(), NULL) == 0);
+
     /* If a frame has failed as well, the next one expects a progress record that does not exist, and fails too. */
-    i->is_ahead = rc != 0 && !(has_stopped && rc == ESDB_EINVALID);
+    i->is_ahead = rc != 0 && !(has_stopped && is_of_input);
     if (i->reports.status == 0)
         i->reports.status = result.skipped > 0 ? ES_EXIT_INVALID : has_cut_line ? ES_EXIT_INCOMPLETE : 0;
     return rc;
@@ -167,6 +169,10 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
     es_buffer_release(&room);
     if (rc == 0)
         return true;
+    if (rc == ESDB_EINCOMPLETE && i->is_unreadable && !i->is_ahead) { /* it has stopped at a doubt */
+        cmd_file_report(&i->reports, ES_EXIT_INCOMPLETE, "%s: %s", log->file.path, err.text);
+        return true;
+    }
     if (rc == ESDB_EHISTORY && log->is_sampled) { /* it was edited; after reloading, a look reads all of it */
         i->must_reload = true;
         return false;

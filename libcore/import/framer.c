@@ -135,11 +135,6 @@ static void warn_of_unserved_options(struct es_framer *f, const struct esdb_new_
                        "add --map event_type=.event_type --map data=.data");
     if (f->found == 1 && f->o->form == ESDB_IMPORT_VALUES && f->o->map_count == 0 && looks_like_event(f->ingest.mapped))
         es_hint("--json stores each object whole as data; to append these as the events that they are, leave it out");
-    if (f->o->idempotent && e->event_id.len == 0 && !f->has_lacked_id) {
-        f->has_lacked_id = true;
-        es_import_warn(f->o, ES_WARN_IDEMPOTENCY,
-                       "an event has no event_id, so --idempotent cannot recognize a repeat of it");
-    }
     if (es_ingest_is_delivered(&f->ingest, e) && !f->has_kept_type) {
         f->has_kept_type = true;
         es_import_warn(f->o, ES_WARN_DOUBTFUL_ARGUMENT,
@@ -294,6 +289,11 @@ static enum es_ingest_result add_event(struct es_framer *f, const struct esdb_ne
         es_ingest_refuse(&f->ingest, missing);
         return ES_INGEST_BAD;
     }
+    if (f->o->idempotent && e->event_id.len == 0 &&
+        es_ingest_doubt(&f->ingest, ES_WARN_IDEMPOTENCY, f->ingest.in.at + f->ingest.event_at,
+                        "the event has no event_id, so --idempotent could not recognize a repeat of it") ==
+            ES_INGEST_BAD)
+        return ES_INGEST_BAD;
     if (!check_time(f, e)) {
         *code = ESDB_ECONFLICT;
         return ES_INGEST_BAD;
@@ -353,6 +353,12 @@ static enum es_ingest_result add_event_and_cursor(struct es_framer *f, const str
     return result;
 }
 
+/* Returns whether the input is refused whole, because a doubt has come before its first frame. ESDB_EINCOMPLETE promises that nothing
+ * was written, except of a file, so a later doubt ends the input as an invalid event does. */
+static bool is_refused_whole(const struct es_framer *f) {
+    return f->ingest.bad.is_doubt && !f->has_ended_frame && !f->ingest.file;
+}
+
 /* Skips the invalid event, or stops at it. Returns whether parsing goes on. */
 static bool take_bad(struct es_framer *f, int code) {
     struct es_text_place place = es_input_place(&f->ingest.in, f->ingest.bad.at);
@@ -365,7 +371,9 @@ static bool take_bad(struct es_framer *f, int code) {
                  (unsigned long long)place.byte, f->ingest.bad.text);
     f->has_stopped = !f->skips_bad || f->ingest.bad.final;
     if (f->has_stopped) {
-        es_fail(&f->err, code, "%s", text);
+        bool is_incomplete = f->ingest.file ? f->ingest.bad.is_doubt : is_refused_whole(f);
+
+        es_fail(&f->err, is_incomplete ? ESDB_EINCOMPLETE : code, "%s", text);
         return false;
     }
     f->skipped++;
@@ -472,7 +480,7 @@ static enum es_framer_state fill_from_input(struct es_framer *f, bool paused) {
         if (result == ES_INGEST_FAILED)
             return ES_FRAMER_FAILED;
         if (result == ES_INGEST_BAD && !take_bad(f, code))
-            return ES_FRAMER_STOPPED;
+            return is_refused_whole(f) ? ES_FRAMER_FAILED : ES_FRAMER_STOPPED;
         if (result == ES_INGEST_EVENT && is_full(f))
             return ES_FRAMER_FULL;
     }
@@ -523,15 +531,11 @@ struct es_reached es_framer_end_frame(struct es_framer *f) {
 
     f->frame.lines = f->sorter && es_sorter_left(f->sorter) > 0 ? 0 : reached.lines;
     f->frame.flags = es_framer_flags(f);
+    f->has_ended_frame = true;
     return reached;
 }
 
 void es_framer_finish(struct es_framer *f) {
-    if (f->ingest.rows.figure.at && !f->ingest.file &&
-        !f->o->resume) { /* no row has followed it, and no later run brings one */
-        es_rows_doubt_figure(&f->ingest.rows);
-        es_import_warn(f->o, ES_WARN_INPUT_FORMAT, "%s", f->ingest.rows.warning);
-    }
     for (size_t k = 0; f->ingest.has_mapped && k < f->o->map_count; k++) {
         const struct esdb_import_map *map = &f->o->maps[k];
 

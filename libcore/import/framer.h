@@ -47,7 +47,7 @@ struct es_framer {
     uint64_t begin_ms;     /* when its first event arrived */
     uint64_t last_us;      /* epoch_us of its last event; 0: none was given */
     uint64_t found, skipped;
-    bool has_cloudevents, lacks_cause;
+    bool has_cloudevents, lacks_cause, has_ended_frame;
     bool has_stopped; /* at an invalid event */
     bool has_warned;  /* about a line that is stored differently than expected */
     bool has_moved;   /* an event has a different position than in the store that it is copied from */
@@ -55,7 +55,7 @@ struct es_framer {
     bool is_merging;  /* the sorter has the whole input */
     bool has_swapped; /* sorting has changed the order within a stream */
     struct es_stream_order order;
-    bool has_kept_type, has_lacked_id, has_lacked_object; /* an event, which was reported */
+    bool has_kept_type, has_lacked_object; /* an event, which was reported */
     struct esdb_error err;
     const struct esdb_import_expectation *unnamed; /* applies to the input's only stream; NULL: none */
     struct es_buffer only;                         /* that stream, once it is known */

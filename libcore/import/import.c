@@ -257,13 +257,16 @@ static bool pass_open_end(struct esdb_import *i) {
     return true;
 }
 
-static bool awaits_rows_below_title(const struct esdb_import *i) {
-    return i->rc == 0 && !i->o.atomic && i->framer.ingest.title == ES_TITLE_AWAITS_ROWS;
+static bool awaits_rows(const struct esdb_import *i) {
+    const struct es_ingest *g = &i->framer.ingest;
+
+    return i->rc == 0 && !i->o.atomic && (g->title == ES_TITLE_AWAITS_ROWS || g->rows.awaits_fraction);
 }
 
-/* Lets the rows at hand decide whether there is a title. */
+/* Lets the rows at hand decide whether there is a title, and what a point in a number means. */
 static void end_wait_for_rows(struct esdb_import *i) {
     i->framer.ingest.title = ES_TITLE_CANNOT_WAIT;
+    i->framer.ingest.cannot_await_fraction = true;
     i->framer.ingest.scanned = 0;
     take(i, true);
 }
@@ -271,7 +274,7 @@ static void end_wait_for_rows(struct esdb_import *i) {
 /* The rows of a slow table must become durable, even if they look like a title. Returns how many milliseconds they may still wait;
  * -1: none are waiting. */
 static int limit_wait_for_rows(struct esdb_import *i) {
-    if (!awaits_rows_below_title(i)) {
+    if (!awaits_rows(i)) {
         i->title_end_ms = 0;
         return -1;
     }
@@ -555,6 +558,7 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
     struct es_ingest *g = &i->framer.ingest;
 
     g->scanned = 0;
+    g->cannot_await_fraction = !is_complete;
     if (i->passed && pass_open_end(i))
         take(i, true);
     bool has_open_end = i->passed && is_complete && g->in.begin < g->in.end && g->in.at[g->in.end - 1] != '\n';
@@ -636,7 +640,7 @@ int esdb_import_close(struct esdb_import *i, struct esdb_import_result *out, str
     struct esdb_import_result result;
     int rc;
 
-    if (awaits_rows_below_title(i))
+    if (awaits_rows(i))
         end_wait_for_rows(i);
     if (i->rc == 0 && is_rest_due(i))
         submit(i, false);

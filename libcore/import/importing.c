@@ -123,7 +123,7 @@ bool es_remote_may_repeat(const esdb_batch *b) {
 uint64_t es_count_lines_above_rows(enum esdb_import_form form, const struct es_dialect *dialect,
                                    bool (*read_more)(void *context, struct es_input *in), void *context) {
     const struct esdb_import_options options = {.form = form};
-    struct es_audience nobody = {0}, *previous = es_audience_swap(&nobody);
+    struct es_audience nobody = {.silenced = UINT64_MAX}, *previous = es_audience_swap(&nobody);
     struct es_ingest g;
     enum es_ingest_result answer = es_ingest_init(&g, &options, NULL) == 0 ? ES_INGEST_MORE : ES_INGEST_FAILED;
 

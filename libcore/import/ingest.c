@@ -12,6 +12,7 @@
 #include "format/text/container.h"
 #include "format/text/encoding.h"
 #include "format/text/json_path.h"
+#include "libcore/base/advice.h"
 #include "libcore/base/error.h"
 #include "libcore/base/field_names.h"
 #include "libcore/base/number.h"
@@ -24,7 +25,7 @@ enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const c
 
     g->bad.at = (size_t)(at - g->in.at);
     g->bad.end = 0;
-    g->bad.syntax = false;
+    g->bad.syntax = g->bad.is_doubt = false;
     va_start(args, format);
     vsnprintf(g->bad.text, sizeof g->bad.text, format, args);
     va_end(args);
@@ -34,6 +35,21 @@ enum es_ingest_result es_ingest_bad(struct es_ingest *g, const char *at, const c
 enum es_ingest_result es_ingest_bad_syntax(struct es_ingest *g, const char *at, const char *what) {
     es_ingest_bad(g, at, "%s", what);
     g->bad.syntax = true;
+    return ES_INGEST_BAD;
+}
+
+enum es_ingest_result es_ingest_doubt(struct es_ingest *g, enum es_warning w, const char *at, const char *format, ...) {
+    char cause[sizeof g->bad.text - 100], option[ES_ADVICE_ROOM];
+    va_list args;
+
+    if (es_is_accepted(w))
+        return ES_INGEST_EVENT;
+    va_start(args, format);
+    vsnprintf(cause, sizeof cause, format, args);
+    va_end(args);
+    snprintf(option, sizeof option, "--no-warn %s", es_warning_name(w));
+    es_ingest_bad(g, at, "%s [%s]; to accept it even so, add %s", cause, es_warning_name(w), ES_ADVICE(option));
+    g->bad.final = g->bad.is_doubt = true;
     return ES_INGEST_BAD;
 }
 

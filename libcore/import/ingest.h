@@ -5,6 +5,7 @@
 
 #include "format/text/json.h"
 #include "libcore/base/buffer.h"
+#include "libcore/base/warning.h"
 #include "libcore/import/dialect.h"
 #include "libcore/import/event_time.h"
 #include "libcore/import/input.h"
@@ -58,20 +59,22 @@ struct es_ingest {
     struct es_mapping mapping;
     struct es_rows rows;
     enum { ES_TITLE_UNDOUBTED, ES_TITLE_AWAITS_ROWS, ES_TITLE_CANNOT_WAIT } title;
-    bool may_grow;           /* a later run may continue this input */
-    struct es_buffer own;    /* that object without white space, if it had any */
-    struct esdb_text mapped; /* the last object or row that was converted */
-    uint64_t number;         /* number of events so far */
-    char id[37];             /* derived from the source */
+    bool cannot_await_fraction; /* the driver sets it: the rows at hand decide what a point means */
+    bool may_grow;              /* a later run may continue this input */
+    struct es_buffer own;       /* that object without white space, if it had any */
+    struct esdb_text mapped;    /* the last object or row that was converted */
+    uint64_t number;            /* number of events so far */
+    char id[37];                /* derived from the source */
     char wrong_time[ES_EVENT_TIME_ROOM];
     size_t event_at;       /* index of the event in in.at */
     struct es_buffer room; /* texts that had to be changed before storing */
 
     struct {
-        size_t at;   /* index in in.at */
-        size_t end;  /* index at which to go on after wrong syntax; 0: after the line */
-        bool syntax; /* the input was not consumed, and is lost up to `end` */
-        bool final;  /* nothing after it can be read */
+        size_t at;     /* index in in.at */
+        size_t end;    /* index at which to go on after wrong syntax; 0: after the line */
+        bool syntax;   /* the input was not consumed, and is lost up to `end` */
+        bool final;    /* nothing after it can be read */
+        bool is_doubt; /* it is valid, but may be meant in another way: see es_ingest_doubt() */
         char text[440];
     } bad;
 };
@@ -102,6 +105,11 @@ bool es_ingest_is_delivered(const struct es_ingest *g, const struct esdb_new_eve
 /* Rejects the last event. The second function names a key, and `wrong` says what is wrong with it, as in "is empty". */
 void es_ingest_refuse(struct es_ingest *g, const char *text);
 void es_ingest_refuse_key(struct es_ingest *g, enum fmt_envelope_key key, const char *wrong);
+
+/* A failure about the input at `at`: to go on would be a guess. Returns ES_INGEST_EVENT if the audience has accepted the name, and
+ * otherwise ES_INGEST_BAD, which is never skipped. Unlike es_failure(), it ends only this input, and not other files or commands. */
+enum es_ingest_result es_ingest_doubt(struct es_ingest *g, enum es_warning w, const char *at, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 
 /* How much of the input was taken or, with before_last, precedes the last event, which was invalid or is not wanted
  * yet: complete lines, and bytes. */

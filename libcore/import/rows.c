@@ -14,6 +14,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/import/cell_form.h"
 #include "libcore/import/row_fields.h"
+#include "libcore/import/rows_points.h"
 
 #define EXPONENT_MAX 308 /* of a double */
 #define TELEPHONE_DIGITS_MIN 10u
@@ -161,16 +162,6 @@ static void watch(struct es_ingest *g, struct es_column *c, struct esdb_text tex
                  advice_on_text(c, advice), mark || is_scalar(text) ? "" : advice_on_mark(text));
 }
 
-/* Spreadsheets separate fields by semicolons where the comma is the decimal mark, and 1.250 is then a whole number. */
-static void hint_at_point(struct es_rows *r, const struct es_column *c, struct esdb_text number) {
-    if (number.len < 5 || number.at[number.len - 4] != '.' || !fmt_is_local_number(number, ','))
-        return;
-    es_hint(
-        "column %.*s has %.*s, which is stored as a fraction; if the point separates thousands, use --decimal-mark ','",
-        shown_key_len(c), c->key, (int)number.len, number.at);
-    r->may_hint_at_points = false;
-}
-
 /* Returns whether the text is true, false, null, or a number with the dialect's decimal mark. */
 static inline bool is_typed(struct esdb_text text, char mark) {
     if (!mark)
@@ -196,8 +187,6 @@ static char *put_typed(char *p, struct es_ingest *g, struct es_column *c, const 
 
     if (!c->is_text && !(is_json && is_word(bare))) /* true, false and null count as neither */
         watch(g, c, bare, is_json);
-    if (r->may_hint_at_points && is_json && !mark)
-        hint_at_point(r, c, bare);
     if (is_json)
         return put_scalar(p, bare, mark);
     struct row_field text = *f;
@@ -378,12 +367,17 @@ static enum es_ingest_result refuse_count(struct es_ingest *g, struct place p, c
     return ES_INGEST_BAD;
 }
 
-void es_rows_doubt_figure(struct es_rows *r) {
-    snprintf(r->warning, sizeof r->warning,
-             "the first row is taken as the header, though it contains %.*s; if it is data, %suse --header-line 0",
-             (int)(r->figure.len < 40 ? r->figure.len : 40), r->figure.at,
-             r->title_lines > 0 ? "remove the title and " : "");
+static enum es_ingest_result doubt_figure(struct es_ingest *g, const char *below) {
+    struct es_rows *r = &g->rows;
+    struct esdb_text figure = r->figure;
+
     r->figure.at = NULL;
+    r->may_be_data = false;
+    return es_ingest_doubt(g, ES_WARN_WRONG_FORMAT, below,
+                           "the row above would be the header, but looks like data, since it contains %.*s; if it is "
+                           "data, %suse --header-line 0, and otherwise --header-line %llu",
+                           (int)(figure.len < 40 ? figure.len : 40), figure.at,
+                           r->title_lines > 0 ? "remove the title and " : "", (unsigned long long)r->title_lines + 1);
 }
 
 /* Returns a name that is a date or an amount, as is its field in the last row; at == NULL: none. */
@@ -399,15 +393,22 @@ static struct esdb_text find_name_like_value(const struct es_rows *r, const stru
     return fmt_text(NULL);
 }
 
-/* Warns of signs that the header is not what it was taken for. */
-static void doubt_header(struct es_rows *r, struct esdb_text row, const struct outline *o) {
-    if (r->may_be_data && !r->figure.at)
+/* Refuses a row that shows the header to be data, or whose numbers have two meanings. */
+static enum es_ingest_result refuse_guess(struct es_ingest *g, struct place p, const struct outline *o) {
+    struct es_rows *r = &g->rows;
+
+    if (r->may_be_data)
         r->figure = find_name_like_value(r, o);
     r->may_be_data = false;
-    if (r->figure.at) {
-        es_rows_doubt_figure(r);
-    } else if (r->may_have_columns &&
-               (memchr(row.at, ';', row.len) || memchr(row.at, '\t', row.len) || memchr(row.at, '|', row.len))) {
+    if (r->figure.at && doubt_figure(g, p.at) == ES_INGEST_BAD)
+        return ES_INGEST_BAD;
+    return r->may_group_by_points ? es_rows_check_points(g, p) : ES_INGEST_EVENT;
+}
+
+/* Warns of signs that the header is not what it was taken for. */
+static void doubt_header(struct es_rows *r, struct esdb_text row, const struct outline *o) {
+    if (r->may_have_columns &&
+        (memchr(row.at, ';', row.len) || memchr(row.at, '\t', row.len) || memchr(row.at, '|', row.len))) {
         snprintf(r->warning, sizeof r->warning,
                  "the header has one column, so this row is not split; if that is a title, use --header-line; "
                  "to split the rows below it, use --separator with --ragged");
@@ -448,6 +449,10 @@ static enum es_ingest_result take_row(struct es_ingest *g, struct place p, const
         return es_ingest_bad(g, p.at, "the row %s",
                              es_input_has_utf8_character(&g->in) ? "is not UTF-8, although other text here is"
                                                                  : NOT_UTF8);
+    enum es_ingest_result answer = refuse_guess(g, p, o);
+
+    if (answer != ES_INGEST_EVENT)
+        return answer;
     doubt_header(r, (struct esdb_text){p.at, len}, o);
     for (size_t i = 0; i < o->fields; i++)
         size += (i < r->count ? r->columns[i].len : NUMBERED_ROOM) + 3;
@@ -562,6 +567,8 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
     in->begin = (size_t)(o.end - in->at);
     g->rows.warning[0] = '\0';
     answer = take_row(g, p, &o);
+    if (answer == ES_INGEST_MORE)
+        in->begin = g->event_at;
     g->rows.is_below_one_cell = answer == ES_INGEST_EVENT && o.width == 1 && g->rows.count > 1;
     if (answer != ES_INGEST_EVENT)
         return answer;
@@ -572,11 +579,7 @@ static enum es_ingest_result next_row(struct es_ingest *g, struct esdb_new_event
 enum es_ingest_result es_ingest_next_row(struct es_ingest *g, struct esdb_new_event *e) {
     enum es_ingest_result answer = g->rows.separator ? ES_INGEST_EVENT : es_ingest_header(g);
 
-    if (answer == ES_INGEST_EVENT && g->file && g->rows.figure.at) {
-        g->bad.final = true;
-        return es_ingest_bad_syntax(g, g->in.at + g->in.begin,
-                                    "the row above would be the header, but looks like data; if it is, use "
-                                    "--header-line 0, and otherwise --header-line 1");
-    }
+    if (answer == ES_INGEST_EVENT && g->rows.figure.at)
+        answer = doubt_figure(g, g->in.at + g->in.begin);
     return answer == ES_INGEST_EVENT ? next_row(g, e) : answer;
 }

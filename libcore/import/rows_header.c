@@ -13,6 +13,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/import/mapping.h"
 #include "libcore/import/row_fields.h"
+#include "libcore/import/rows_points.h"
 
 #define SAMPLE_MAX (4u << 20) /* bytes of whole lines, after which no more rows are awaited */
 #define TITLE_MAX 8192u       /* bytes; each row may have to be compared with all of them */
@@ -123,11 +124,18 @@ static enum es_ingest_result refuse_cr(struct es_ingest *g, const char *at) {
 
 /* Advances to the header below a clear title. */
 static enum es_ingest_result skip_title(struct es_ingest *g, struct place *p, const struct fmt_table_start *start) {
+    const char *title = p->at;
+
     g->rows.separator = start->separator_below_title;
     g->rows.title_lines = line_of(g, start->header) - 1;
-    g->rows.may_lack_rows = (g->dialect.is_ragged ? start->title_rows : start->padded_title_rows) > 1;
     p->at = start->header;
-    return ES_INGEST_EVENT;
+    if ((g->dialect.is_ragged ? start->title_rows : start->padded_title_rows) <= 1)
+        return ES_INGEST_EVENT;
+    return es_ingest_doubt(g, ES_WARN_TABLE_TITLE, title,
+                           "lines 1 to %" PRIu64
+                           " would be skipped as a title, but could be rows; if they are a title, "
+                           "use --header-line %" PRIu64 ", otherwise --header-line 1 --ragged",
+                           g->rows.title_lines, g->rows.title_lines + 1);
 }
 
 /* Keeps the text from the title, if there is one, to the end of the header, since joined tables repeat it. */
@@ -139,13 +147,6 @@ static enum es_ingest_result keep_top(struct es_rows *r, const char *start, cons
         if (!is_empty_line(line) && !declared_separator(line))
             return es_buffer_add(&r->top, line.at, (size_t)(end - line.at)) == 0 ? ES_INGEST_EVENT : ES_INGEST_FAILED;
     return ES_INGEST_EVENT;
-}
-
-static void warn_of_skipped_rows(const struct es_ingest *g) {
-    es_warn_to(g->o->tell, g->o->context, ES_WARN_TABLE_TITLE,
-               "lines 1 to %" PRIu64 " were skipped as a title, but could be rows; if they are a title, use "
-               "--header-line %" PRIu64 ", otherwise --header-line 1 --ragged",
-               g->rows.title_lines, g->rows.title_lines + 1);
 }
 
 static void tell_of_title(const struct es_ingest *g) {
@@ -358,7 +359,7 @@ static enum es_ingest_result take_names(struct es_ingest *g, struct place *p) {
     }
     if (g->dialect.has_no_header)
         p->at = header;
-    r->may_hint_at_points = r->separator == ';' && es_is_watched();
+    es_rows_watch_points(g, *p);
     r->may_be_data = !g->dialect.header_line && !g->dialect.is_exact;
     answer = check_columns(g, header);
     return answer == ES_INGEST_EVENT ? sort_names(r) : answer;
@@ -411,9 +412,7 @@ enum es_ingest_result es_ingest_header(struct es_ingest *g) {
         g->in.begin = (size_t)(p.at - g->in.at);
     else
         forget_header(&g->rows);
-    if (g->rows.may_lack_rows)
-        warn_of_skipped_rows(g);
-    else if (g->rows.title_lines > 0)
+    if (g->rows.title_lines > 0)
         tell_of_title(g);
     g->event_at = g->in.begin;
     g->bad.final = answer == ES_INGEST_BAD; /* without the header, no row can be parsed */

@@ -23,6 +23,8 @@
 #define RECEIPTS_MAX (16u << 20) /* they cannot be sent before the body has ended */
 #define MESSAGES_MAX 4096        /* in a problem document */
 #define WARNINGS_MAX 960         /* in a header */
+#define JOINED_LINES \
+    "no events in the body: it has a header and no line feed; curl -d removes line feeds, --data-binary keeps them"
 
 struct appending {
     struct http_append_options o;
@@ -154,9 +156,7 @@ static bool may_be_joined(const struct http_request *r) {
 }
 
 static void note_no_events(struct http_request *r) {
-    note_message(r, may_be_joined(r) ? "no events in the body: it has a header and no line feed; curl -d removes line "
-                                       "feeds, --data-binary keeps them"
-                                     : "no events in the body");
+    note_message(r, may_be_joined(r) ? JOINED_LINES : "no events in the body");
 }
 
 static void report_invalid(struct http_request *r, uint64_t skipped) {
@@ -195,7 +195,7 @@ static void finish(struct http_request *r) {
     uint64_t skipped = f->skipped + f->rejected.skipped;
     bool is_complete = !f->has_stopped && f->rejected.line == 0;
 
-    if (is_complete && !may_be_joined(r)) /* the advice for a lone row would mislead */
+    if (is_complete)
         es_framer_finish(f);
     if (!is_complete || skipped > 0) {
         report_invalid(r, skipped);
@@ -350,6 +350,8 @@ static void parse(struct http_request *r) {
     case ES_FRAMER_FAILED:
         if (f->err.code == -ENOMEM)
             sv_unavailable(r, "out of memory");
+        else if (f->err.code == ESDB_EINCOMPLETE && may_be_joined(r))
+            sv_problem(r, sv_status_of(ES_EXIT_INCOMPLETE), ES_EXIT_INCOMPLETE, JOINED_LINES "\n%s", f->err.text);
         else if (f->err.code != 0)
             sv_fail(r, f->err.code, &f->err);
     }

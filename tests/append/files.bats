@@ -299,7 +299,7 @@ imports() {
 
 @test "a table that has lost its header is refused until --header-line says what its first row is" {
     printf '2,b\n3,c\n' >app.log
-    run -8 esdb-append -q --csv -t Row --resume app --files app.log --on-error skip app
+    run -9 esdb-append -q --csv -t Row --resume app --files app.log --on-error skip app
     assert_output --partial 'use --header-line 0'
     esdb-append -q --csv -t Row --resume app --files app.log --header-line 0 app
     has '{"column1":2,"column2":"b"}' '{"column1":3,"column2":"c"}'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# With --strict, status 9 means that nothing was written. Only --files may stop later.
+# Status 9 means that nothing was written. Only --files may stop later.
 load ../lib/load
 load ../lib/http
 
@@ -26,7 +26,7 @@ refuses() {
         refuses input-format 'n,m\n1,1\nx,1\n' -S "$store" --csv -t A s
         refuses input-format 'good\nbad \xff\n' -S "$store" --lines -t A s
         refuses input-format '{"n":1}\n' -S "$store" --map metadata.by=.by -t A s
-        refuses idempotency '{"events":[{}]}\n{"events":[{}]}\n' -S "$store" --commands --idempotent -t A s
+        refuses idempotency '{"events":[{}]}\n' -S "$store" --commands --idempotent -t A s
     done
 }
 
@@ -35,11 +35,8 @@ refuses() {
     for store in "$ESDB_STORE" "$URL"; do
         run -0 esdb-append -S "$store" --strict --batch 1 --csv -t A s <<<$'n,m\n1,1\nx,1'
         assert_output --partial '[input-format]'
-        run -0 esdb-append -S "$store" --strict --commands --idempotent -t A s \
-            < <(printf '{"events":[%s]}\n' "{\"event_id\":\"e$(stored)\"}" '{}')
-        assert_output --partial '[idempotency]'
     done
-    assert_equal "$(stored)" 8
+    assert_equal "$(stored)" 4
 }
 
 @test "a --source that was used for another stream has status 9, and a plain repeat has not" {

@@ -25,6 +25,13 @@ refuses() {
     assert_regex "$stderr" "$1"
 }
 
+# doubts PATTERN TEXT [OPTION...]
+doubts() {
+    import "${@:2}"
+    assert_equal "$status:$DATA" 9:
+    assert_regex "$stderr" "$1"
+}
+
 at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
 
 @test "a table gives the same events in every style, with each line end, and however it arrives" {
@@ -33,12 +40,12 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     for style in german french swiss american; do
         mark=.
         [[ $style != german && $style != french ]] || mark=,
-        append=(esdb-append -q --strict --csv --decimal-mark "$mark" -t T "$style")
+        append=(esdb-append -q --strict --no-warn table-title --csv --decimal-mark "$mark" -t T "$style")
         for file in "$style"/*; do
             "${append[@]}" <"$file"
             "${append[@]}" -S "$URL" <"$file"
             "$BATS_TEST_DIRNAME/table_styles.py" "$SEED" "$file" | "${append[@]}"
-            expect 200 POST "/streams/$style?type=T&csv&decimal-mark=$mark" --data-binary "@$file"
+            expect 200 POST "/streams/$style?type=T&csv&decimal-mark=$mark&no-warn=table-title" --data-binary "@$file"
         done
         "${append[@]}" --resume "$style" --finished --files "$style/*"
         touch -d yesterday "$style"/* # the next run has to compare their text
@@ -65,12 +72,57 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     run -2 esdb-append --lines --decimal-mark , -t T s <in
 }
 
-@test "only a person hears of skipped titles, and of points that may separate thousands" {
-    gives '{"a":"x","n":1.250}' 'Stock\n\na;n\nx;1.250\n' --strict
+@test "only a person hears of skipped titles" {
+    gives '{"a":"x","n":1}' 'Stock\n\na;n\nx;1\n' --strict
     at_terminal 'esdb-append -q --csv -t T s <in'
-    assert_output --regexp "lines 1 to 2 were skipped.*column \"n\" has 1.250.*--decimal-mark ','"
-    at_terminal 'esdb-append -q --csv -t T --header-line 3 --decimal-mark . s <in'
+    assert_output --partial 'lines 1 to 2 were skipped'
+    at_terminal 'esdb-append -q --csv -t T --header-line 3 s <in'
     assert_output ''
+}
+
+@test "a point that may separate thousands stops a table with semicolons" {
+    local table='a;n\n12.5;800\nx;-1.250\ny;3\n'
+    start_server
+    for option in --strict --on-error=skip --atomic --store="$URL"; do
+        doubts "line 3, byte 3: column \"n\" has -1.250.*--decimal-mark ','.*--no-warn wrong-format" "$table" "$option"
+    done
+    doubts 'has 1.250' 'a;n\nx;1.250\n' --no-warn input-format
+    expect 409 POST '/streams/http?type=T&csv' --data-binary @in
+    gives '{"a":"x","n":1250}' 'a;n\nx;1.250\n' --decimal-mark ,
+    for option in --decimal-mark=. --exact --no-warn=wrong-format; do
+        gives '{"a":"x","n":1.250}' 'a;n\nx;1.250\n' "$option"
+    done
+    gives '{"a":"x","n":"1.250"}' 'a;n\nx;1.250\n' --text n
+    gives '{"a":"x","n":1.250}' 'a,n\nx,1.250\n'
+}
+
+@test "another fraction in the column settles a point, also if it comes later or was imported before" {
+    for other in 12.5 0.250 1234.567; do
+        gives "{\"a\":1,\"n\":$other} {\"a\":2,\"n\":1.250}" "a;n\n1;$other\n2;1.250\n"
+        gives "{\"a\":1,\"n\":1.250} {\"a\":2,\"n\":$other}" "a;n\n1;1.250\n2;$other"
+    done
+    { printf 'a;n\n1;1.250\n' && sleep 0.3 && printf '2;12.5\n'; } | esdb-append -q --csv -t T slow
+    assert_equal "$(esdb-read slow --count)" 2
+    { echo 'a;n' && yes '1;1.250' | head -n 50000 && echo '2;12.5'; } >long.csv
+    esdb-append -q --csv -t T --resume long --files long.csv long
+    assert_equal "$(esdb-read long --count)" 50001
+    for rows in 'a;n\n1;12.5\n' '2;1.250\n'; do
+        printf '%b' "$rows" >>grows.csv
+        esdb-append -q --csv -t T --resume grows --files grows.csv grows
+    done
+    assert_equal "$(esdb-read grows --count)" 2
+}
+
+@test "a file stops at such a point, others go on, and it continues once the mark is named" {
+    local import=(esdb-append -q --csv -t T --resume r --finished --files '*.csv' s)
+    printf 'a;n\nx;800\ny;1.250\nz;3\n' >a.csv
+    printf 'a;n\nother;5\n' >b.csv
+    for option in --on-error=stop --on-error=skip; do
+        run -9 "${import[@]}" "$option"
+        assert_output --partial 'a.csv: line 3, byte 3: column "n" has 1.250'
+    done
+    "${import[@]}" --decimal-mark ,
+    assert_equal "$(esdb-read s --jq .data.n | xargs)" '800 5 1250 3'
 }
 
 @test "--decimal-mark keeps the plus of a telephone number" {
@@ -82,21 +134,19 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     assert_regex "$stderr" 'makes all of it text \[input-format\]'
 }
 
-@test "everybody hears of a title whose lines could be rows, and --strict accepts it" {
+@test "a title whose lines could be rows is refused" {
     local list='name,\nann,\ncarl,left\ndora,7\n' advice='use --header-line 3, otherwise --header-line 1 --ragged'
     start_server
     for store in "$ESDB_STORE" "$URL"; do
-        import "$list" --strict -S "$store"
-        assert_regex "$status $stderr" "^0 .*warning: lines 1 to 2 were skipped.*$advice \[table-title\]\$"
+        doubts "lines 1 to 2 would be skipped.*$advice \[table-title\]" "$list" -S "$store"
     done
-    run -0 curl -fsi --data-binary @in "$URL/streams/http?type=T&csv&strict"
+    expect 409 POST '/streams/http?type=T&csv' --data-binary @in
     assert_output --partial "$advice"
     gives '{"carl":"dora","left":7}' "$list" --header-line 3
     gives '{"carl":"dora","left":7}' "$list" --no-warn table-title
     import "$list" --header-line 1 --ragged
     assert_equal "$DATA" '{"name":"ann"} {"name":"carl","column2":"left"} {"name":"dora","column2":7}'
-    import 'One\nTwo\na,n\nx,1\n' --ragged
-    assert_regex "$stderr" "$advice"
+    doubts "$advice" 'One\nTwo\na,n\nx,1\n' --ragged
     gives '{"a":"x","n":1}' 'One\nTwo,\n,\na,n\nx,1\n'
 }
 
@@ -193,8 +243,8 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
 @test "a header is doubted if it has a date or an amount above another one" {
     for pair in '05 Mar 2024|6 Apr 2024' 'Mar 5, 2024|May 16, 2024' '2024-03-05T10:00:00Z|2024-03-06T11:00:00Z' \
         '£7.80|-£1,041.00' '7,80 €|-41 €' "1'200.00|7.50"; do
-        import "Bakery;${pair%|*}\nGarage;${pair#*|}\n" --separator ';'
-        assert_regex "$stderr" "though it contains ${pair%|*}; if it is data, use --header-line 0"
+        doubts "since it contains ${pair%|*}; if it is data, use --header-line 0" \
+            "Bakery;${pair%|*}\nGarage;${pair#*|}\n" --separator ';'
     done
     for table in 'Mar 2024;EUR 2024\n£7;EUR 12\n' 'Q1;£000\nQ2;£12\n' 'May;2024\nJune;2025\n'; do
         import "$table" --strict

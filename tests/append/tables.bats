@@ -62,7 +62,7 @@ after_advice() {
     printf '\r\n,\r\nitem,n\r\r\ntea,2\r\r\n"café","1"\r\r\n' >in
     gives "$TWO" --csv
     run_split esdb-append -q --csv -t T s <<<$'tea,2\nrice,1'
-    assert_regex "$stderr" 'the first row is taken as the header, though it contains 2;'
+    assert_regex "$status $stderr" '^9 .*would be the header, but looks like data, since it contains 2;'
 }
 
 @test "the index of pandas and R is numbered, and an id that looks like a huge number is text" {
@@ -150,7 +150,7 @@ after_advice() {
         esdb-append -q --csv --header-line 0 --map event_type=.column1 --resume r s <in
     done
     assert_equal "$(esdb-read s --output data | jq -j .column2)" 0012
-    run -0 esdb-append --csv --header-line 0 -t T s </dev/null
+    run -0 esdb-append --csv --header-line 0 -t T s < <(:)
 }
 
 @test "joined files: another header ends the import, and the rest can follow" {

@@ -4,7 +4,7 @@ load ../lib/load
 load ../lib/http
 
 A='{"event_type":"A"}'
-NO_ID='warning: an event has no event_id, so --idempotent cannot recognize a repeat of it [idempotency]'
+NO_ID='the event has no event_id, so --idempotent could not recognize a repeat of it [idempotency]; to accept it even so, add'
 
 # assert_advised BEFORE AFTER WORD: between these texts, the output has what the shell reads as WORD.
 assert_advised() {
@@ -12,31 +12,38 @@ assert_advised() {
     assert_equal "$(eval "printf '<%s>' ${advice%%"$2"*}")" "<$3>"
 }
 
-@test "--idempotent warns once of events without ids, in each form of input and by address" {
+@test "--idempotent refuses an event without an id, in each form of input and by address" {
     start_server
     for store in "$ESDB_STORE" "$URL"; do
         local append=(esdb-append -S "$store" --idempotent s)
-        run_split "${append[@]}" -q <<<"$A$A"
-        assert_message 0 "esdb-append: $NO_ID"
-        run_split "${append[@]}" -q -t A --no-data
-        assert_message 0 "esdb-append: $NO_ID"
-        run_split "${append[@]}" -q -t A --lines <<<line
-        assert_message 0 "esdb-append: $NO_ID"
-        run_split "${append[@]}" -q -t A --csv <<<$'n\n1'
-        assert_message 0 "esdb-append: $NO_ID"
-        printf '{"events":[%s]}\n' '' "$A" "$A" | "${append[@]}" --commands >replies 2>messages
-        assert_equal "$(<messages)" "esdb-append: line 2: $NO_ID"
+        for options in '' '-t A --no-data' '-t A --lines' '-t A --lines --on-error skip'; do
+            # shellcheck disable=SC2086 # several words
+            run -9 "${append[@]}" -q $options <<<"$A"
+            assert_output --partial "$NO_ID --no-warn idempotency"$'\n''esdb-append: nothing was written'
+        done
+        run -9 "${append[@]}" -q -t A --csv <<<$'n\n1'
+        run -9 "${append[@]}" -q -t A <<<'{"event_id":"first"} {}'
         assert_empty_stdout "${append[@]}" -q -t A --no-data --event-id one
+        assert_empty_stdout "${append[@]}" -q -t A --no-data --no-warn idempotency
     done
-    assert_equal "$(esdb-read s --count)" 15
+    assert_equal "$(esdb-read s --count)" 3
 }
 
-@test "?idempotent warns of events without ids, unless Idempotency-Key gives them some" {
+@test "an event without an id ends only its command, and a long input says what was written" {
+    run -9 esdb-append --idempotent --commands -t A s < <(printf '{"events":[%s]}\n' '{"event_id":"a"}' '{}' '{"event_id":"b"}')
+    assert_equal "$(jq .exit_status <<<"$output" | xargs)" '0 9 0'
+    run -8 esdb-append -q --idempotent --batch 2 -t A s < <(printf '{"event_id":%s}\n' '"c"' '"d"' '"e"' null '"f"')
+    assert_output --partial "line 4, byte 1: $NO_ID"
+    assert_line 'esdb-append: 3 events written, up to line 3; continue with line 4'
+    assert_equal "$(esdb-read s --jq .event_id -R | xargs)" 'a b c d e'
+}
+
+@test "?idempotent refuses events without ids, unless Idempotency-Key gives them some" {
     start_server
-    expect 200 POST '/streams/s?idempotent' -d "$A"
-    assert_equal "$(header Esdb-Message)" "\"$NO_ID\""
+    expect 409 POST '/streams/s?idempotent' -d "$A"
+    assert_output --partial "$NO_ID no-warn=idempotency"
     expect 200 POST '/streams/s?idempotent' -H 'Idempotency-Key: k' -d "$A"
-    assert_equal "$(header Esdb-Message)" ''
+    assert_equal "$(header Esdb-Message) $(esdb-read s --count)" ' 1'
 }
 
 @test "--source warns once if it cannot record the cause" {

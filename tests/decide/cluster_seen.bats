@@ -19,7 +19,7 @@ teardown() {
         esdb-append -q -S a --timeout 30s -t Booked --tag other --no-data s
         esdb-append -q -S "$node" --timeout 30s --seen seen -t Booked --tag seat --no-data s
         run -3 esdb-append -q -S c --timeout 30s --seen seen -t Booked --no-data s
-        run -3 esdb-append -q -S c --timeout 30s --seen seen -t Booked --no-data s --idempotent
+        run -3 esdb-append -q -S c --timeout 30s --seen seen -t Booked --no-data s --idempotent --event-id new
     done
     jq -c '.end_position += 1000' seen >ahead
     run -9 esdb-append -q -S b --timeout 30s --seen ahead -t Booked --no-data s

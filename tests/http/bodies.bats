@@ -136,14 +136,16 @@ END
 @test "a body without events is answered with the reason, and many warnings fit into a header" {
     start_server
     printf 'a,b\n1,2\n' >rows
-    expect 204 POST '/streams/s?csv&type=T' -d @rows
+    expect 409 POST '/streams/s?csv&type=T' -d @rows
+    assert_output --regexp '"no events in the body: .*--data-binary'
+    expect 204 POST '/streams/s?csv&type=T' -d a,bx,y
     assert_regex "$(header Esdb-Message)" '^"no events in the body: .*--data-binary'
     expect 204 POST /events -d '[]'
     assert_equal "$(header Esdb-Message)" '"no events in the body"'
     expect 200 POST '/streams/s?type=T&map=event_id=.id&source=me:1' -d '{"id":"x"}'
     assert_regex "$(header Esdb-Message)" 'replace those of --map'
     { seq -s, 200; for _ in {1..200}; do printf '"1,5",%.0s' {1..199}; echo '"1,5"'; done; } >rows
-    expect 200 POST '/streams/s?csv&type=T' --data-binary @rows
+    expect 200 POST '/streams/s?csv&type=T&header-line=1' --data-binary @rows
     assert_equal "$(header Esdb-Message | jq 'split("\n") | length - 1 + (.[-1] | split(" ")[0] | tonumber)')" 200
     assert [ "$(wc -c <headers)" -lt 1500 ]
 }

@@ -56,12 +56,14 @@ def test_expected_versions(store):
         assert store.append_all(events, expect={'s': 3}, idempotent=True) == libesdb.Receipt(5, {'t': 0, 's': 4}, existed)
 
 
-def test_idempotent_warns_of_an_event_without_an_id(store, caplog):
+def test_idempotent_refuses_an_event_without_an_id(store, caplog):
     store.append('t', NewEvent('T', event_id='x'), idempotent=True)
     store.append('t', NewEvent('T'))
     assert caplog.messages == []
-    store.append('t', NewEvent('T', event_id='y'), NewEvent('T'), idempotent=True)
-    assert caplog.messages == ['an event has no event_id, so idempotent cannot recognize a repeat of it [idempotency]']
+    end = store.end_position()
+    with raises(libesdb.Incomplete, match='no_warn="idempotency"'):
+        store.append('t', NewEvent('T', event_id='y'), NewEvent('T'), idempotent=True)
+    assert store.end_position() == end
 
 
 def test_load_tells_the_version_to_expect(store):

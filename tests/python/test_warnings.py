@@ -19,7 +19,6 @@ DOUBTS = [
     ('saved-state', lambda store: store.fold('web', save_every=1)),
     ('rounded-number', lambda store: store.load('long')),
     ('rounded-number', lambda store: next(store.follow('long'))),
-    ('idempotency', lambda store: store.append('new', NewEvent('T'), idempotent=True)),
 ]
 
 

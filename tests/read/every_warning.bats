@@ -264,8 +264,6 @@ asks_for_times() {
     printf 'n,m\n1,1\nx,1\n' >input
     tool_and_address esdb-append --csv -t T s
     small_answer '/streams/s?csv&type=T' --data-binary @input
-    echo 2024-03-05,Bakery,-7.80 >input # a lone row, which is taken as the header
-    tool_and_address esdb-append --csv -t T s
 }
 
 @test "file-identity: no file has what was imported from a pipe" {
@@ -278,6 +276,7 @@ asks_for_times() {
 }
 
 @test "idempotency: an event has no id" {
+    KIND=failure
     echo '{"event_type":"T"}' >input
     tool_and_address esdb-append --idempotent s
     small_answer '/streams/s?idempotent' --json @input

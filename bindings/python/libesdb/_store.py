@@ -260,7 +260,8 @@ class Store:
         Raises Conflict unless the stream is at version `expect` (or ANY, NO_STREAM, EXISTS) and the condition
         `seen` holds. Also raises it if an event matches the query `fail_if`; with `after`, only events after that
         position count.
-        With `idempotent`, events that are already there with the same ids are not written again."""
+        With `idempotent`, events that are already there with the same ids are not written again.
+        An event without an id then raises Incomplete."""
         pairs = [(stream, event) for event in events]
         versions: dict[Any, int] = {stream: expect}
         return self.append_all(pairs, expect=versions, seen=seen, fail_if=fail_if, after=after, idempotent=idempotent)
@@ -292,8 +293,11 @@ class Store:
         after: int | None,
         idempotent: bool,
     ) -> Receipt:
-        if idempotent and not all(event.event_id.len for event in encoded):
-            warn("idempotency", "an event has no event_id, so idempotent cannot recognize a repeat of it")
+        lacks_id = idempotent and not all(event.event_id.len for event in encoded)
+        if lacks_id and not self._audiences.make().accepts("idempotency"):
+            cause = "an event has no event_id, so idempotent could not recognize a repeat of it"
+            warn("idempotency", cause)
+            raise Incomplete(f'{cause}; to accept it even so, add no_warn="idempotency"')
         receipt = c.Receipt()
         with self._pool.borrow() as handle:
             c.batch_clear(handle.batch)
