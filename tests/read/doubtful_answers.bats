@@ -28,6 +28,13 @@ warns() {
     assert_equal "$(wc -l <<<"$stderr")" 1
 }
 
+# fails TEXT COMMAND…: with one warning, and the option that accepts it.
+fails() {
+    run_split "${@:2}"
+    assert_equal "$status $(wc -l <<<"$stderr")" '9 2'
+    assert_regex "${stderr%%$'\n'*}" "$1"
+}
+
 truncated_ledger() {
     printf '{"event_type":"T","epoch_us":%s000000,"data":{"n":%s}}\n' 1700000000 100 1700000010 -90 1700000020 5 1700000030 2 |
         esdb-append -q --preserve account
@@ -130,35 +137,50 @@ TRUNCATED='account: events before version 2 were truncated'
     answers $'1704067200\n1704067200\n1704067200' env TZ=UTC "${read[@]}" b
 }
 
-@test "esdb-tail and esdb-archive warn of a number that --jq has rounded" {
-    put a '{"n":9007199254740993}' '{"n":1}'
-    run_split esdb-read a --first --jq .data.n
-    [ "$output" = 9007199254740992 ] || skip 'this libjq keeps large numbers'
-    warns $'9007199254740992\n1' 'jq rounds numbers' esdb-tail a --from 0 --until-end --jq .data.n
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
-    warns 9007199254740992 'jq rounds numbers' esdb-archive read a --jq .data.n
+@test "large integers are printed and compared exactly" {
+    put a '{"id":1234567890123456789}' '{"id":1234567890123456788}' '{"id":-123456789012345678901234567890123456789}'
+    answers $'1234567890123456789\n1234567890123456788\n-123456789012345678901234567890123456789' esdb-read a --jq .data.id
+    answers '[{"id":1234567890123456789},"1234567890123456789"]' esdb-read a --first --jq '[.data, (.data.id | tostring)]'
+    answers 1234567890123456788 esdb-tail a --from 0 --until-end --select '.data.id == 1234567890123456788' --jq .data.id
+    answers 1 esdb-read a --count --select '.data.id > 1234567890123456788'
+    answers 1 esdb-read a --count --select '.data.id == -123456789012345678901234567890123456789'
+    answers 1 esdb-fold a --count '.data.id | tostring | endswith("88")'
+    answers '{"count":3,"distinct":3}' esdb-read a --distinct '.data.id // 0'
 }
 
-@test "jq warns once of a large number that it may read, even if no output shows it" {
+@test "a large measurement is no rounded integer" {
+    put a '{"n":6.02e23}'
+    run -0 esdb-read a --strict --jq '.data.n * 2'
+    assert_output 1.204e+24
+}
+
+@test "esdb-archive fails if --jq has rounded a number" {
+    put a '{"n":9007199254740993}' '{"n":1}'
+    run_split esdb-read a --first --jq 'def f: .; .data.n'
+    [ "$output" = 9007199254740992 ] || skip 'this libjq keeps large numbers'
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
+    fails 'jq rounds numbers' esdb-archive read a --jq 'def f: .; .data.n'
+}
+
+@test "a large number that libjq may read is a failure, even if no output shows it" {
     local first='such as 1234567890123456789 in the event at position 0 \[rounded-number\]$'
     put a '{"n":1,"id":1234567890123456789,"far":1e20}' '{"n":2,"id":1234567890123456787}'
-    run_split esdb-read a --first --jq .data.id
+    run_split esdb-read a --first --jq 'def f: .; .data.id'
     [ "$output" = 1234567890123456800 ] || skip 'this libjq keeps large numbers'
-    warns $'"1234567890123456800"\n"1234567890123456800"' "$first" esdb-read a --jq '[.data.id] | @csv'
-    assert_equal "$(wc -l <<<"$stderr")" 1
-    warns 2 "$first" esdb-read a --count --select '.data.id == 1234567890123456788'
-    warns 2 "$first" esdb-fold a --count '.data.id | tostring | endswith("00")'
-    warns '"2009-02-13T23:31:30Z"' 'may be inexact .*"# may round"' esdb-read a --first --jq '.data.id / 1e9 | floor | todate'
+    fails "$first" esdb-read a --jq 'def f: .; [.data.id] | @csv'
+    fails "$first" esdb-read a --count --select '.data.id + 0 == 1234567890123456788'
+    fails "$first" esdb-fold a --count 'def f: .; .data.id | tostring | endswith("00")'
+    fails 'may be inexact .*"# may round"' esdb-read a --first --jq '.data.id / 1e9 | floor | todate'
     answers '"2009-02-13T23:31:30Z"' esdb-read a --first --jq '.data.id / 1e9 | floor | todate # may round'
     answers '{"n":2}' esdb-tail a --from 1 --until-end --jq '.data | del(.id) # may round'
     answers 2 esdb-read a --count --select '.data.id > 5 # may round'
-    answers 2 esdb-fold a --count '.data.id | tostring | endswith("00") # may round'
+    answers 2 esdb-fold a --count 'def f: .; .data.id | tostring | endswith("00") # may round'
     answers 1 esdb-read a --count --select '[.data.n, .data.far] | @csv | startswith("1")'
 }
 
-@test "the remainder of an id of 17 digits warns with every libjq" {
+@test "the remainder of an id of 17 digits fails with every libjq" {
     put a '{"n":3,"id":76561198012345677}'
-    warns 0 '76561198012345677 .*\[rounded-number\]' esdb-read a --count --select '.data.id % 2 == 1'
+    fails '76561198012345677 .*\[rounded-number\]' esdb-read a --count --select '.data.id % 2 == 1'
     run -9 esdb-read a --strict --jq '.data.id % 2'
     run -9 esdb-read a --strict --count-by '.data.id % 2'
     answers 76561198 esdb-read a --strict --jq '.data.id / 1000000000 | floor'
@@ -173,12 +195,12 @@ TRUNCATED='account: events before version 2 were truncated'
 
 @test "a person hears that a difference of nanoseconds is rounded" {
     put a '{"n":3,"from":1700000000000000001,"to":1700000000000000003}'
-    run -0 esdb-read a --explain --jq '.data.to - .data.from'
+    run esdb-read a --explain --jq '.data.to - .data.from'
     assert_output --partial 'jq rounds numbers'
     run -0 esdb-read a --explain --jq '.data.to - .data.from # may round'
     refute_output --partial 'jq rounds numbers'
-    run_split esdb-read a --jq .data.to
-    [ "$output" = 1700000000000000003 ] || return 0 # jq 1.6 rounds all of them, so everybody is warned
+    run_split esdb-read a --jq 'def f: .; .data.to'
+    [ "$output" = 1700000000000000003 ] || return 0 # jq 1.6 rounds all of them, which is a failure
     answers '"1,1700000000000000003"' esdb-read a --strict --jq 'def f: .; [.data.n % 2, .data.to] | @csv'
     run -0 esdb-read a --explain --jq 'def f: .; .data.to'
     refute_output --partial 'jq rounds numbers'

@@ -95,14 +95,14 @@ put_times() {
     seq 0 19999 | grep -vxE '100|6999|13999' | cmp - <(echo "$output")
 }
 
-@test "--jq warns once if it rounds a number" {
+@test "--jq fails if libjq rounds a number" {
     put a '{"n":1}' '{"n":2,"id":612345678901234567}' '{"n":3,"id":612345678901234569}'
     answers $'1\n2\n3' esdb-read a --jq .data.n
     answers '"612345678901234567"' esdb-read a -n 1 --jq '"612345678901234567" | @uri'
-    run_split esdb-read a --jq '.data.id // empty'
-    assert_success
+    run_split esdb-read a --jq 'def f: .; .data.id // empty'
     [[ $output != 612345678901234567* ]] || skip 'this libjq keeps the digits'
-    assert_equal "$stderr" "esdb-read: warning: the result may be inexact (if that is fine, end the program with the comment \"# may round\"): jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1 [rounded-number]"
+    assert_failure 9
+    assert_equal "${stderr%%$'\n'*}" "esdb-read: warning: the result may be inexact (if that is fine, end the program with the comment \"# may round\"): jq rounds numbers from 2^53 on, such as ${lines[0]} in the output for position 1 [rounded-number]"
 }
 
 # ---- options ----

@@ -204,11 +204,16 @@ enum es_numbers es_jq_ask_about_numbers(void) {
     return numbers;
 }
 
-/* Finds a number of 2^53 or more. `is_input`: only one that a double does not keep; an output may be rounded already. */
+/* An input is rounded if a double does not keep it. An output may be rounded already, but one with an exponent, such as 6.02e+23,
+ * claims no last digit. */
+static bool may_be_rounded(struct esdb_text n, bool is_input) {
+    return is_input ? !es_number_survives_double(n) : !memchr(n.at, 'e', n.len) && !memchr(n.at, 'E', n.len);
+}
+
+/* Finds a number of 2^53 or more that may be rounded. */
 static bool find_large_number(struct esdb_text json, bool is_input, struct esdb_text *out) {
     while (es_json_next_number(&json, out))
-        if (!es_number_is_short(*out) && es_number_is_beyond_doubles(*out) &&
-            !(is_input && es_number_survives_double(*out)))
+        if (!es_number_is_short(*out) && es_number_is_beyond_doubles(*out) && may_be_rounded(*out, is_input))
             return true;
     return false;
 }
@@ -240,7 +245,7 @@ static int shown_length(struct esdb_text number) {
     return number.len > NUMBER_SHOWN_MAX ? NUMBER_SHOWN_MAX : (int)number.len;
 }
 
-/* The line has only what the program may read. The native evaluator leaves such numbers to libjq. From version 1.7 on, that
+/* The line has only what the program may read. From version 1.7 on, libjq
  * rounds only what it computes with, and a correct job may well pass one number on and compute with another. */
 static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const struct es_jq_reply *r) {
     struct esdb_text n;
@@ -253,10 +258,10 @@ static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const
         return;
     struct esdb_text dividend;
     if (es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
-        es_warn_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(n), n.at, place, r->position);
+        es_failure_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(n), n.at, place, r->position);
     else if (find_large_dividend(q->program, line, &dividend))
-        es_warn_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(dividend), dividend.at, "event at",
-                     r->position);
+        es_failure_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(dividend), dividend.at, "event at",
+                        r->position);
     else if (has_arithmetic(q->program))
         es_hint(MAY_BE_INEXACT ", if it computes with them", shown_length(n), n.at, place, r->position);
 }

@@ -169,6 +169,13 @@ struct esdb_text es_value_number_text(const struct es_value *v, char room[ES_NUM
     return (struct esdb_text){room, (size_t)(es_number_print(room, (uint64_t)v->integer) - room)};
 }
 
+static bool is_integer(const struct es_value *number) {
+    for (size_t i = 0; !number->small && i < number->text.len; i++)
+        if (!fmt_is_digit(number->text.at[i]) && (i > 0 || number->text.at[i] != '-'))
+            return false;
+    return true;
+}
+
 /* Compares an integer with a fraction of at most 15 digits, such as 12.50: a fast path. */
 static bool fraction_order(struct esdb_text fraction, int64_t integer, enum es_order *out) {
     struct es_decimal d;
@@ -195,6 +202,8 @@ static enum es_order number_order(const struct es_value *a, const struct es_valu
     char room_a[ES_NUMBER_ROOM], room_b[ES_NUMBER_ROOM];
     struct esdb_text x = es_value_number_text(a, room_a), y = es_value_number_text(b, room_b);
 
+    /* jq 1.6 would take neighbouring ids for equal. */
+    is_exact |= is_integer(a) && is_integer(b);
     return is_exact || es_number_certain(x, y) ? es_order_of(es_number_compare(x, y)) : ES_ORDER_UNSURE;
 }
 

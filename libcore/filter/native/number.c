@@ -96,13 +96,23 @@ static struct esdb_text print_double(double x, char room[ES_DOUBLE_ROOM]) {
     return fmt_text(room);
 }
 
+static bool is_long_integer(struct esdb_text text) {
+    fmt_text_skip(&text, "-");
+    for (size_t i = 0; i < text.len; i++)
+        if (!fmt_is_digit(text.at[i]))
+            return false;
+    return text.len > DIGITS_EXACT;
+}
+
 struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]) {
     struct esdb_text text = es_value_number_text(v, room);
     struct decimal d;
     double x;
     if (v->small)
         return v->negated && v->integer == 0 ? ABSENT : text; /* jq 1.8 drops the sign of the literal -0 */
-    if (!take_apart(text, &d) || d.decimals > d.count + 5)    /* 0.0000001 is kept as 1E-7 */
+    if (is_long_integer(text)) /* it keeps its digits, even where jq 1.6 would round them */
+        return text;
+    if (!take_apart(text, &d) || d.decimals > d.count + 5) /* 0.0000001 is kept as 1E-7 */
         return ABSENT;
     if (d.count <= DIGITS_EXACT && d.decimals <= d.count + 3 && text.at[text.len - 1] != '0')
         return text;
@@ -120,7 +130,7 @@ struct esdb_text es_number_compute(const struct es_value *a, char sign, const st
     double x, y;
     if (!es_number_to_double(a, &x) || !es_number_to_double(b, &y))
         return ABSENT;
-    /* A remainder consists of the very digits that were lost. What goes to libjq gets a warning. */
+    /* A remainder consists of the very digits that were lost. What goes to libjq is checked for that. */
     if (sign == '%' && fabs(x) >= (double)ES_NUMBER_SMALL)
         return ABSENT;
     switch (sign) {

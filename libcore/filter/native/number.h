@@ -1,8 +1,8 @@
 /* number.h: numbers as libjq computes and prints them.
  *
  * All versions compute with doubles, and print the results with the fewest digits that identify them. They differ in a
- * number that passes through unchanged: jq 1.6 prints 12.50 as 12.5, later versions keep its digits. Numbers that jq
- * would print with an exponent are left to it. */
+ * number that passes through unchanged: jq 1.6 prints 12.50 as 12.5, later versions keep its digits. Here an integer always
+ * keeps them. Other numbers that jq would print with an exponent are left to it. */
 #ifndef ES_FILTER_NATIVE_NUMBER_H
 #define ES_FILTER_NATIVE_NUMBER_H
 

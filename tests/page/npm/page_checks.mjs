@@ -639,9 +639,7 @@ test('lines appear as text, and what a row shows finds its event', async t => {
   await page.goto(url + '#/event?position=2');
   await page.shows('pre.card', [shown[2]]);
   await page.goto(eventsAt(url, {search: `.data.id? == ${ids[1]}`}));
-  await page.shows(WARNINGS, /# may round/);
-  await page.goto(eventsAt(url, {search: `.data.id? == ${ids[1]} # may round`}));
-  await page.shows(`${WARNINGS}, .task:not([hidden]), .total`, ['2 events']);
+  await page.shows(`${WARNINGS}, .task:not([hidden]), .total`, ['1 event']);
   await page.goto(eventsAt(url, {by: 'id'}));
   await page.shows('.values .chip', ['(none) 5', ...ids.map(id => `${id} 1`)]);
   await page.activate('.values .chip', 2);

@@ -132,8 +132,10 @@ static void numbers_are_equal_however_they_are_written(void **state) {
 static void numbers_that_jq_versions_tell_apart_differently_are_asked(void **state) {
     (void)state;
     assert_yes(".data.a == 9007199254740992", "{\"a\":9007199254740992}");
-    assert_ask(".data.a == 9007199254740992", "{\"a\":9007199254740993}");
-    assert_ask(".data.a == 9007199254740993", "{\"a\":9007199254740993}");
+    assert_ask(".data.a == 9007199254740992", "{\"a\":9007199254740993.0}");
+    /* Integers are compared exactly. */
+    assert_no(".data.a == 9007199254740992", "{\"a\":9007199254740993}");
+    assert_yes(".data.a == 9007199254740993", "{\"a\":9007199254740993}");
     assert_ask(".data.a < 0.1", "{\"a\":0.1000000000000000055}");
     assert_ask(".data.a == 1e400", "{\"a\":1e401}");
     assert_ask(".data.a == 0", "{\"a\":1e-400}");
@@ -146,7 +148,7 @@ static void numbers_that_jq_versions_tell_apart_differently_are_asked(void **sta
     struct esdb_event e = event_of("{}");
 
     e.position = 9007199254740993;
-    assert_int_equal(ask_event(".position == 9007199254740992", &e), ES_PREDICATE_ASK);
+    assert_int_equal(ask_event(".position == 9007199254740992", &e), ES_PREDICATE_NO);
     assert_int_equal(ask_event(".position > 5", &e), ES_PREDICATE_YES);
     e.position = UINT64_MAX;
     assert_int_equal(ask_event(".position > 9007199254740992", &e), ES_PREDICATE_YES);

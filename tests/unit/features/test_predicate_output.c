@@ -194,6 +194,8 @@ static const struct esdb_event *with_data(const char *data) {
 static void add_number(struct gen_text *t) {
     uint32_t whole = test_below(3) ? test_below(4) : test_below(18), decimals = test_below(2) ? 0 : test_below(19);
 
+    if (whole > 15 && decimals == 0) /* such an integer keeps its digits, unlike in jq 1.6 */
+        decimals = 1;
     gen_add(t, test_below(4) ? "" : "-");
     gen_add(t, whole == 0 ? "0" : (char[]){(char)('1' + test_below(9)), 0});
     for (uint32_t i = 1; i < whole; i++)
