@@ -31,6 +31,7 @@ static struct candidate *heap; /* once it is full, no candidate ranks above its 
 static size_t count, room, wanted;
 static uint64_t events_read;
 static struct es_event_count not_numbers;
+static bool has_number_in_text; /* such as "1200" or "95ms", which might have ranked first */
 static char first_not_number[ES_NOT_A_NUMBER_ROOM];
 
 /* Its program outputs one array for an event: the position, and then the values. */
@@ -118,7 +119,18 @@ static void insert(struct candidate c) {
         qsort(heap, count, sizeof *heap, lowest_first);
 }
 
+static bool is_number_in_text(const struct es_value *v) {
+    if (v->kind != ES_STRING || !v->text.at)
+        return false;
+
+    struct esdb_text text = v->stored ? fmt_json_body(v->text) : v->text;
+
+    fmt_text_skip(&text, "-");
+    return text.len > 0 && fmt_is_digit(*text.at);
+}
+
 static void note_not_number(const struct candidate *c) {
+    has_number_in_text |= is_number_in_text(&c->number);
     if (not_numbers.count == 0 || c->position < not_numbers.first_position)
         es_explain_not_a_number(&c->number, expression.jq ? NULL : &path, first_not_number);
     es_event_count_add(&not_numbers, (struct es_event_count){1, c->position});
@@ -239,13 +251,16 @@ int cmd_top_events_add(const struct esdb_event *e, struct esdb_error *err) {
 
 static void warn_of_values(bool has_failed) {
     const bool may_be_empty = has_failed || events_read == 0 || (expression.jq && es_selects_events(given));
+    char text[ES_WARNING_ROOM];
 
-    if (not_numbers.count > 0)
-        es_warn(ES_WARN_NO_VALUES,
-                "--top-by: left out %" PRIu64 " event%s in which %s is not a number (first at position %" PRIu64
-                "): %s",
-                not_numbers.count, not_numbers.count == 1 ? "" : "s", given.at, not_numbers.first_position,
-                first_not_number);
+    snprintf(text, sizeof text,
+             "--top-by: left out %" PRIu64 " event%s in which %s is not a number (first at position %" PRIu64 "): %s",
+             not_numbers.count, not_numbers.count == 1 ? "" : "s", given.at, not_numbers.first_position,
+             first_not_number);
+    if (has_number_in_text)
+        es_failure(ES_WARN_NO_VALUES, "%s", text);
+    else if (not_numbers.count > 0)
+        es_warn(ES_WARN_NO_VALUES, "%s", text);
     else if (count == 0 && !may_be_empty)
         es_warn(ES_WARN_NO_VALUES, "--top-by: no event has a value at %s", given.at);
 }

@@ -36,7 +36,6 @@ struct esdb_tally {
     size_t ranking; /* the number of the statistic that ranks the groups; their count: the count of events does */
     bool is_ranked, is_finished;
     bool has_value[ES_TALLY_STATISTICS_MAX]; /* in any group */
-    struct es_buffer paddings;               /* of the first key of each group, up to the last group that has any */
     uint64_t top;                            /* 0: all groups */
     struct es_buffer current;                /* the values or the key of one event */
     struct es_buffer deferred;               /* the values of events, from the first that needs jq */
@@ -110,7 +109,6 @@ void esdb_tally_close(esdb_tally *t) {
     es_tally_plan_release(&t->plan);
     es_tally_pool_release(&t->pool);
     es_buffer_release(&t->states);
-    es_buffer_release(&t->paddings);
     es_buffer_release(&t->inputs);
     es_buffer_release(&t->results);
     es_buffer_release(&t->deferred);
@@ -219,7 +217,8 @@ static int find_group(esdb_tally *t, struct es_tally_key key, uint32_t *n, struc
 
 static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, struct esdb_text inputs,
                        struct esdb_error *err) {
-    uint8_t paddings[ES_TALLY_STATISTICS_MAX] = {0};
+    struct esdb_text spellings[ES_TALLY_STATISTICS_MAX];
+    uint64_t spelled = 0; /* a bit for each statistic that has one */
     bool is_missing = false;
     for (const unsigned char *at = (const unsigned char *)inputs.at;
          inputs.len > 0 && (const char *)at < inputs.at + inputs.len;) {
@@ -228,16 +227,17 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
         in.bytes = es_tally_next_part(&at, &in.kind);
         if (in.kind == ES_INPUT_REFUSAL)
             return es_fail(err, ESDB_EINVALID, "%.*s", (int)in.bytes.len, in.bytes.at);
-        if (in.kind == ES_INPUT_PADDING) {
-            paddings[i] = (uint8_t)*in.bytes.at;
+        if (in.kind == ES_INPUT_SPELLING) {
+            spellings[i] = in.bytes;
+            spelled |= UINT64_C(1) << i;
             continue;
         }
         if (in.kind == ES_INPUT_MISSING) {
             is_missing = true;
             continue;
         }
-        in.padding = paddings[i];
-        in.field = &t->plan.statistic[i].path;
+        if (spelled >> i & 1)
+            in.bytes = spellings[i];
         t->has_value[i] |= !is_missing;
         is_missing = false;
         int rc = t->plan.statistic[i].aggregate->take(state_of(t, g, i), &in, &t->pool);
@@ -249,37 +249,11 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
     return 0;
 }
 
-/* Keeps the paddings of the first event of a group, and compares those of later events with them. */
-static int check_paddings(esdb_tally *t, const struct group *g, const uint8_t paddings[ES_TALLY_PARTS_MAX],
-                          struct esdb_error *err) {
-    static const uint8_t none[ES_TALLY_PARTS_MAX];
-    const size_t offset = g->number * sizeof none;
-    const uint8_t *first = offset < t->paddings.len ? t->paddings.at + offset : none;
-    if (memcmp(first, paddings, sizeof none) == 0)
-        return 0;
-    if (g->count == 0) {
-        while (t->paddings.len <= offset)
-            if (es_buffer_add(&t->paddings, t->paddings.len < offset ? none : paddings, sizeof none) < 0)
-                return es_fail(err, -ENOMEM, "tally");
-        return 0;
-    }
-    const unsigned char *at = t->keys.at + g->at;
-    for (size_t i = 0; i < t->plan.parts; i++) {
-        char kind;
-        struct esdb_text part = es_tally_next_part(&at, &kind);
-        if (first[i] != paddings[i])
-            es_tally_note_paddings(&t->pool.doubts, &t->plan.part[i].path, part, first[i], paddings[i]);
-    }
-    return 0;
-}
-
 static int count_values(esdb_tally *t, const struct es_tally_values *v, struct esdb_text inputs, struct esdb_text keys,
                         struct esdb_error *err) {
     while (keys.len > 0) {
         uint32_t n = 0;
         int rc = find_group(t, es_tally_next_key(&keys), &n, err);
-        if (rc == 0 && v->is_parsed)
-            rc = check_paddings(t, &t->group[n], v->paddings, err);
         if (rc == 0)
             rc = take_inputs(t, &t->group[n], v->position, inputs, err);
         if (rc < 0)
@@ -310,18 +284,18 @@ bool es_tally_has_statistics(const esdb_tally *t) {
     return t->plan.statistics > 0;
 }
 
-/* Order matters to statistics, to the first event of a group, and to the warning about paddings. */
+/* Order matters to statistics, and to the first event of a group. */
 static bool only_raises_counts(const esdb_tally *t, struct esdb_text summary) {
     while (summary.len > 0) {
         struct esdb_text inputs, keys;
-        const struct es_tally_values v = es_tally_next_values(&summary, &inputs, &keys);
-        if (!es_tally_values_are_plain(&v))
+        es_tally_next_values(&summary, &inputs, &keys);
+        if (inputs.len > 0)
             return false;
         for (uint32_t n; keys.len > 0;)
             if (!has_group(t, es_tally_next_key(&keys), &n))
                 return false;
     }
-    return t->paddings.len == 0;
+    return true;
 }
 
 bool es_tally_accepts_summary(const esdb_tally *t, struct esdb_text summary, bool is_next) {

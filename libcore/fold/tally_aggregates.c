@@ -157,7 +157,6 @@ struct __attribute__((packed)) entry {
     uint32_t owner, len;
     uint32_t previous; /* the offset of the owner's entry before this one */
     char kind;
-    uint8_t padding; /* of the first such value */
     char bytes[];
 };
 
@@ -172,14 +171,12 @@ static int count_value(union es_tally_state *s, const struct es_tally_input *in,
         struct entry *e = entry_at(pool, offset);
         if (e->owner == in->owner && e->kind == in->kind &&
             fmt_text_equal((struct esdb_text){e->bytes, e->len}, in->bytes)) {
-            if (e->padding != in->padding)
-                es_tally_note_paddings(&pool->doubts, in->field, in->bytes, e->padding, in->padding);
             e->count++;
             s->values.count++;
             return 0;
         }
     }
-    struct entry e = {1, in->owner, (uint32_t)in->bytes.len, s->values.newest, in->kind, in->padding};
+    struct entry e = {1, in->owner, (uint32_t)in->bytes.len, s->values.newest, in->kind};
     if (!es_tally_pool_grants(pool, sizeof e + in->bytes.len))
         return -E2BIG;
     if (es_hash_index_reserve(&pool->by_value) < 0 || es_buffer_reserve(&pool->entries, sizeof e + e.len) < 0)

@@ -14,10 +14,8 @@
 struct es_tally_input {
     char kind; /* 'n': a packed number; 's': text; 'j': JSON */
     struct esdb_text bytes;
-    uint64_t position;           /* of the event */
-    uint32_t owner;              /* tells the state that takes it from all others of the tally */
-    uint8_t padding;             /* see es_tally_padding() */
-    const struct es_path *field; /* that had the padding */
+    uint64_t position; /* of the event */
+    uint32_t owner;    /* tells the state that takes it from all others of the tally */
 };
 
 /* Packs a number for an input. Returns the length. */

@@ -23,11 +23,10 @@ static void prepare(const void *plan, void *state, const struct esdb_event *e, s
         out->len = begin;
 }
 
-static bool count_if_same(char *earlier_at, bool is_parsed, struct esdb_text keys) {
+static bool count_if_same(char *earlier_at, struct esdb_text keys) {
     struct es_tally_values earlier;
     memcpy(&earlier, earlier_at, sizeof earlier);
-    if (earlier.is_parsed != is_parsed ||
-        !fmt_text_equal((struct esdb_text){earlier_at + sizeof earlier, earlier.keys_len}, keys))
+    if (!fmt_text_equal((struct esdb_text){earlier_at + sizeof earlier, earlier.keys_len}, keys))
         return false;
     const uint32_t events = earlier.events + 1;
     memcpy(earlier_at + offsetof(struct es_tally_values, events), &events, sizeof events);
@@ -44,10 +43,10 @@ static bool summarize(void *state, struct esdb_text prepared, struct es_buffer *
         return true;
     if (summary->len == 0)
         memset(s->recent, 0, sizeof s->recent);
-    if (es_tally_values_are_plain(&v)) {
+    if (inputs.len == 0) {
         rest = keys;
         uint32_t *recent = &s->recent[es_tally_next_key(&rest).hash % RECENT_SLOTS];
-        if (*recent > 0 && count_if_same(summary->chars + *recent - 1, v.is_parsed, keys))
+        if (*recent > 0 && count_if_same(summary->chars + *recent - 1, keys))
             return true;
         *recent = (uint32_t)summary->len + 1;
     }

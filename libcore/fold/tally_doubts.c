@@ -1,7 +1,6 @@
 /* tally_doubts.c: see tally_doubts.h. */
 #include "libcore/fold/tally_doubts.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -193,45 +192,6 @@ void es_tally_note_mixture(struct es_tally_doubts *d, const char *option, struct
              example_of(text).text, conversion ? "; to compare numbers, add: | " : "", conversion ? conversion : "");
 }
 
-/* ---- two spellings of a number ---- */
-
-/* Spares most events the search for the field. The parser writes no blanks between its fields. */
-static bool may_have_padding(struct esdb_text data) {
-    const char *end = data.at + data.len, *at = memchr(data.at, '.', data.len);
-    if (!at || end[-2] == '0')
-        return at != NULL;
-    while ((at = memchr(at, ',', (size_t)(end - at))) && at[-1] != '0')
-        at++;
-    return at != NULL;
-}
-
-uint8_t es_tally_padding(const struct es_path *field, const struct esdb_event *parsed) {
-    struct es_value v;
-    if (!may_have_padding(parsed->data) || !es_path_find(field, parsed, &v) || v.kind != ES_NUMBER ||
-        !memchr(v.text.at, '.', v.text.len) || after_number(v.text).len > 0)
-        return 0;
-    size_t len = v.text.len;
-    while (v.text.at[len - 1] == '0')
-        len--;
-    len -= v.text.at[len - 1] == '.';
-    return v.text.len - len < UINT8_MAX ? (uint8_t)(v.text.len - len) : UINT8_MAX;
-}
-
-void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *field, struct esdb_text number, uint8_t a,
-                            uint8_t b) {
-    static const char point_and_zeros[] = ".00000000000000000000";
-    assert(a != b && field->count == 1);
-    if (*d->merged_keys)
-        return;
-    const char *padding = memchr(number.at, '.', number.len) ? point_and_zeros + 1 : point_and_zeros;
-    const struct example digits = example_of(number), name = example_of(field->step[0].name);
-    snprintf(d->merged_keys, sizeof d->merged_keys,
-             "--parse read %.50s%.*s and %.50s%.*s in the field %s as one number; to keep them apart, take the text "
-             "from the line, as in '.data.line | split(\" \")[2]' for its third word, or for logfmt: "
-             "'.data.line | capture(\"(^| )%s=(?<v>[^ ]*)\").v'",
-             digits.text, a, padding, digits.text, b, padding, name.text, name.text);
-}
-
 /* ---- periods ---- */
 
 void es_tally_note_first_time(struct es_tally_doubts *d, const struct es_tally_plan *t, const struct esdb_event *e) {
@@ -244,9 +204,7 @@ void es_tally_note_first_time(struct es_tally_doubts *d, const struct es_tally_p
 
 void es_tally_warn_of_doubts(const struct es_tally_doubts *d) {
     if (*d->text_order)
-        es_warn(ES_WARN_TEXT_ORDER, "%s", d->text_order);
-    if (*d->merged_keys)
-        es_warn(ES_WARN_MERGED_KEYS, "%s", d->merged_keys);
+        es_failure(ES_WARN_TEXT_ORDER, "%s", d->text_order);
     if (d->lacks_clock)
         es_warn(ES_WARN_GUESSED_TIME, "--log-time found a date without a time of day, which was counted as midnight; "
                                       "give it a field that has both, or the whole line");

@@ -11,7 +11,7 @@ struct es_tally_plan;
 
 /* An empty text of a warning means that there is no such doubt. */
 struct es_tally_doubts {
-    char text_order[ES_WARNING_ROOM], merged_keys[ES_WARNING_ROOM];
+    char text_order[ES_WARNING_ROOM];
     bool lacks_clock;
 };
 
@@ -21,14 +21,6 @@ void es_tally_note_texts(struct es_tally_doubts *d, const char *option, struct e
 
 /* It has ordered this text against a number. */
 void es_tally_note_mixture(struct es_tally_doubts *d, const char *option, struct esdb_text text);
-
-/* Returns the padding of the number that --parse has put at the path: the length of the ".0" in 2.0, or of the last "0" in 1.10.
- * Any other value has none, nor has a number with an exponent, which is a measurement and not a name. */
-uint8_t es_tally_padding(const struct es_path *field, const struct esdb_event *parsed);
-
-/* The field had this number with two different paddings, and they were counted as one value. */
-void es_tally_note_paddings(struct es_tally_doubts *d, const struct es_path *field, struct esdb_text number, uint8_t a,
-                            uint8_t b);
 
 /* Periods that are shorter than a day are doubtful if the logged time of the first event is only a date. */
 void es_tally_note_first_time(struct es_tally_doubts *d, const struct es_tally_plan *t, const struct esdb_event *e);

@@ -97,6 +97,32 @@ static int put_path(struct es_buffer *key, const struct es_path *path, const str
     return put_value(key, &v, e);
 }
 
+/* Spares most events the search for the field. The parser writes no blanks between its fields. */
+static bool may_have_final_zero(struct esdb_text data) {
+    const char *end = data.at + data.len, *at = memchr(data.at, '.', data.len);
+    if (!at || end[-2] == '0')
+        return at != NULL;
+    while ((at = memchr(at, ',', (size_t)(end - at))) && at[-1] != '0')
+        at++;
+    return at != NULL;
+}
+
+/* Returns the text of a field that --parse has read as a number like 1.10 or 2.0. It may be a version, so it is not counted as
+ * 1.1 or 2. Absent for any other value; a number with an exponent is a measurement. */
+static struct esdb_text spelling_of(const struct es_path *field, const struct esdb_event *e) {
+    struct es_value v;
+    if (!es_event_is_parsed(e) || !may_have_final_zero(e->data) || !es_path_find(field, e, &v) || v.kind != ES_NUMBER)
+        return (struct esdb_text){0};
+    const bool has_exponent = memchr(v.text.at, 'e', v.text.len) || memchr(v.text.at, 'E', v.text.len);
+    const bool has_final_zero = memchr(v.text.at, '.', v.text.len) && v.text.at[v.text.len - 1] == '0';
+    return has_final_zero && !has_exponent ? v.text : (struct esdb_text){0};
+}
+
+/* `output` is what an expression has made of that field: a number, or with tostring a string. */
+static int put_spelling(struct es_buffer *key, struct esdb_text spelling, struct esdb_text output) {
+    return put_part(key, *output.at == '"' ? 's' : 'j', spelling.at, spelling.len);
+}
+
 static size_t print_period(const struct es_tally_period *p, time_t seconds, char *out, size_t room) {
     struct tm tm;
     if (!localtime_r(&seconds, &tm))
@@ -161,14 +187,17 @@ static int end_key(struct es_buffer *out, size_t begin) {
     return 0;
 }
 
-/* `outputs` has the JSON for each part that is an expression; NULL: those parts stay empty. */
+/* `outputs` has the JSON for each part that is an expression; NULL: those parts have only a spelling, or stay empty. */
 static int put_key(const struct es_tally_plan *t, struct es_tally_cache *cache, const struct esdb_event *e,
                    const struct esdb_text *outputs, struct es_buffer *out) {
     size_t begin = begin_key(out);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < t->parts; i++) {
         const struct es_tally_part *p = &t->part[i];
-        if (p->kind == ES_PART_PATH)
+        const struct esdb_text spelling = p->shows_field ? spelling_of(&p->path, e) : (struct esdb_text){0};
+        if (spelling.at)
+            rc = put_spelling(out, spelling, outputs && p->kind == ES_PART_EXPRESSION ? outputs[i] : spelling);
+        else if (p->kind == ES_PART_PATH)
             rc = put_path(out, &p->path, e);
         else if (p->kind == ES_PART_TIME)
             rc = put_time(out, &p->period, &cache->times[i], es_log_time_or_epoch(t->log_time, e));
@@ -261,15 +290,13 @@ static int put_path_input(const struct es_tally_plan *t, size_t i, const struct 
 }
 
 /* A failure shows in the buffer. */
-static void put_paddings(const struct es_tally_plan *t, const struct esdb_event *e, struct es_tally_values *values,
-                         struct es_buffer *out) {
-    for (size_t i = 0; i < t->parts; i++)
-        if (t->part[i].shows_field)
-            values->paddings[i] = es_tally_padding(&t->part[i].path, e);
+static void put_spellings(const struct es_tally_plan *t, const struct esdb_event *e, struct es_buffer *out) {
     for (size_t i = 0; i < t->statistics; i++) {
-        uint8_t padding = t->statistic[i].shows_field ? es_tally_padding(&t->statistic[i].path, e) : 0;
-        if (padding > 0 && begin_input(out, i) == 0)
-            put_part(out, ES_INPUT_PADDING, (const char *)&padding, 1);
+        if (!t->statistic[i].shows_field)
+            continue;
+        const struct esdb_text spelling = spelling_of(&t->statistic[i].path, e);
+        if (spelling.at && begin_input(out, i) == 0)
+            put_part(out, ES_INPUT_SPELLING, spelling.at, spelling.len);
     }
 }
 
@@ -370,7 +397,7 @@ static int put_values(struct es_tally_plan *t, struct es_tally_cache *cache, con
     size_t begin = out->len;
     es_buffer_add(out, &values, sizeof values);
     if (values.is_parsed)
-        put_paddings(t, e, &values, out);
+        put_spellings(t, e, out);
     int rc = out->failed ? es_fail(err, -ENOMEM, "tally") : 0;
     for (size_t i = 0; rc == 0 && i < t->statistics; i++)
         if (!t->statistic[i].is_expression)
@@ -419,7 +446,7 @@ int es_tally_complete_key(const struct es_tally_plan *t, struct esdb_text key, s
         struct esdb_text name, value = element, part = es_tally_next_part(&at, &kind);
         if (t->part[i].kind == ES_PART_EXPRESSION &&
             (t->key_expressions == 1 || fmt_json_next_member(&w, &name, &value)))
-            rc = put_json(out, value);
+            rc = part.len > 0 ? put_spelling(out, part, value) : put_json(out, value);
         else
             rc = put_part(out, kind, part.at, part.len);
     }

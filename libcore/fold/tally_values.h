@@ -11,24 +11,17 @@
 /* The values of an event are this header, the inputs of its statistics, and then its keys: one for each combination of the
  * outputs of the expressions. An input is the number of its statistic in one byte, and then like a part of a key. Three kinds of
  * input are not values: */
-#define ES_INPUT_PADDING 'p' /* one byte from es_tally_padding(), for the statistic's value that comes later */
-#define ES_INPUT_MISSING 'm' /* empty: the statistic's next value is that of a condition on a missing field */
-#define ES_INPUT_REFUSAL 'r' /* the message with which the tally fails if the event is counted */
+#define ES_INPUT_SPELLING 'p' /* of a parsed number, which replaces the statistic's value that comes later */
+#define ES_INPUT_MISSING 'm'  /* empty: the statistic's next value is that of a condition on a missing field */
+#define ES_INPUT_REFUSAL 'r'  /* the message with which the tally fails if the event is counted */
 
 struct es_tally_values {
     uint64_t position;
-    uint32_t inputs_len, keys_len;        /* bytes */
-    uint32_t events;                      /* that have these values: 1, except in a summary */
-    uint8_t paddings[ES_TALLY_PARTS_MAX]; /* of the parts of its keys */
+    uint32_t inputs_len, keys_len; /* bytes */
+    uint32_t events;               /* that have these values: 1, except in a summary */
     bool is_parsed;
     bool needs_jq; /* the expressions are still to be evaluated; they have no inputs, and are empty in the only key */
 };
-
-/* Returns whether there is nothing but keys. */
-static inline bool es_tally_values_are_plain(const struct es_tally_values *v) {
-    static const uint8_t none[ES_TALLY_PARTS_MAX];
-    return v->inputs_len == 0 && memcmp(v->paddings, none, sizeof none) == 0;
-}
 
 /* A key has, for each part, a u32 length, 's' (text) or 'j' (JSON), and so many bytes. */
 struct es_tally_key {

@@ -30,7 +30,7 @@ each_form() {
     add 1 '"-"' 3
     each_form delivers 9 0 --select '.data.n > 0'
     each_form delivers 9 '' --select '.data.n > 0'
-    assert_regex "$stderr" 'does not accept the warning text-order'
+    assert_regex "$stderr" 'add --no-warn text-order'
     each_form delivers 0 1,2 --select '.data.n > 0' --no-warn text-order
 }
 
@@ -62,7 +62,7 @@ passes_removal() {
 stops_at_rounding() {
     for _ in 1 2; do
         run -9 esdb-tail s --strict "$@"
-        assert_output --partial 'does not accept the warning rounded-number'
+        assert_output --partial 'add --no-warn rounded-number'
         refute_output --partial '"version":2'
     done
     delivers 0 1,2 --no-warn rounded-number "$@"

@@ -51,7 +51,7 @@ def compute(rows: list[Any]) -> dict[str, Any]:
 
 
 def ask(form: str, *options: str) -> list[Any]:
-    command = ["esdb-read", "--all", *options]
+    command = ["esdb-read", "--all", "--no-warn=text-order", *options]
     for option, name in zip("sum min max distinct last mean mean".split(), "nssaanc"):
         command += ["--" + option, form % name]
     for rank in RANKS:

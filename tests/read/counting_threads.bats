@@ -76,13 +76,13 @@ selections_agree() {
     selections_agree --count-by stream,type
 }
 
-@test "warnings about parsed lines do not depend on threads" {
+@test "keys and warnings of parsed lines do not depend on threads" {
     awk -v seed="$SEED" 'BEGIN { srand(seed % 1000000); for (i = 0; i < 30000; i++)
         printf "{\"stream_id\":\"log%d\",\"event_type\":\"Line\",\"data\":\"%s\"}\n", i % 2,
             rand() < 0.0002 ? "?" : sprintf("v=%d.1%s pad=x%0200d", i % 9, (i > 20000 && rand() < 0.01) ? "0" : "", 0) }' | esdb-append -q
     agree log0 --parse logfmt --count-by .data.v
     agree log0 log1 --parse logfmt --count-by .data.v
-    grep -q '\.10' messages
+    grep -q '\.10,' printed
 }
 
 @test "an event that is erased during a count is left out" {

@@ -30,22 +30,30 @@ warns() {
     assert_regex "$stderr" "warning: .*$2.* \[$1\]$"
 }
 
-advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
+# fails NAME TEXT ARGUMENT...: with one warning, and the option that accepts it.
+fails() {
+    run -9 --separate-stderr esdb-read "${@:3}"
+    assert_equal "${#stderr_lines[@]}" 2
+    assert_regex "${stderr_lines[0]}" "warning: .*$2.* \[$1\]$"
+    assert_regex "${stderr_lines[1]}" "add --no-warn $1$"
+}
 
-@test "a maximum of numbers in text warns" {
+advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//; q' <<<"$stderr"; }
+
+@test "a maximum of numbers in text fails" {
     log plain 9.5 60.25 0.02
     for form in "${FORMS[@]}"; do
-        warns text-order '--max compared "9.5" and "60.25" as text' plain --max "${form/@/.data}"
+        fails text-order '--max compared "9.5" and "60.25" as text' plain --max "${form/@/.data}"
     done
     answers '{"count":3,"max":60.25}' plain --max ".data $(advice)"
     log units took=95ms took=1200ms other=1
-    warns text-order '"95ms" and "1200ms"' units --parse logfmt --max .data.took --min .data.took
+    fails text-order '"95ms" and "1200ms"' units --parse logfmt --max .data.took --min .data.took
     answers '{"count":3,"max":1200}' units --parse logfmt --max ".data.took $(advice)"
     log units took=1500
     answers '{"count":4,"max":1500}' units --parse logfmt --max ".data.took $(advice)"
     for pair in '-1|-2' '5s|3m' 'n/a|12' '1.9.0|1.10.0'; do
         log "s$((++n))" "${pair%|*}" "${pair#*|}"
-        warns text-order 'as text' "s$n" --min .data
+        fails text-order 'as text' "s$n" --min .data
     done
 }
 
@@ -57,11 +65,11 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     done
 }
 
-@test "times that do not sort as text warn, and the word time gives the first and the last" {
+@test "times that do not sort as text fail, and the word time gives the first and the last" {
     for pair in '31/Mar/2024:23:00:00 +0000|01/Apr/2024:01:00:00 +0000' 'Sun Mar 31 23:00:00 2024|Mon Apr 01 01:00:00 2024' \
         '2024-04-01T04:00:00+05:00|2024-04-01T01:00:00Z'; do
         log "s$((++n))" "${pair#*|}" "${pair%|*}"
-        warns text-order '--log-time, and use --min time' "s$n" --min .data
+        fails text-order '--log-time, and use --min time' "s$n" --min .data
         answers '{"count":2,"min":"2024-03-31T23:00:00.000000+00:00","max":"2024-04-01T01:00:00.000000+00:00"}' \
             "s$n" --log-time .data --min time --max time
     done
@@ -70,15 +78,17 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     run -2 esdb-read s1 --sum time
 }
 
-@test "two spellings of a parsed number warn if they are counted as one" {
+@test "two spellings of a parsed number are counted apart" {
     log s 'a=2.0 b=0.50 version=1.1' 'a=2 b=0.50 version=1.10' 'a=3 b=0.7 version=1.10'
-    for option in --count-by --distinct; do
-        warns merged-keys 'read 2.0 and 2 in the field a' s --parse logfmt "$option" '.data.a | values'
-        warns merged-keys 'read 1.1 and 1.10' s --parse logfmt "$option" .data.version --select 'def f: .; true'
+    answers $'{"version":1.1,"count":1}\n{"version":1.10,"count":2}' s --parse logfmt --count-by .data.version
+    for form in '@' '@ | values' '@ | tostring'; do
+        for other in .data.b 'def f: .; 1'; do # the second leaves the event to libjq
+            run -0 esdb-read s --parse logfmt --distinct "${form/@/.data.a}" --max "$other"
+            assert_regex "$output" '^\{"count":3,"distinct":3,'
+            run -0 esdb-read s --parse logfmt --count-by "${form/@/.data.version}" --max "$other"
+            assert_regex "${output//\"/}" ':1.1,count:1,.*:1.10,count:2,'
+        done
     done
-    IFS="'" read -r _ by_word _ by_name _ <<<"$stderr"
-    answers $'{"key1":"1.1","count":1}\n{"key1":"1.10","count":2}' s --parse logfmt --count-by "$by_name"
-    answers '{"count":3,"distinct":2}' s --parse '<_>version=<version>' --distinct "$by_word"
     run -0 esdb-read s --strict --parse logfmt --count-by '.data.b,.data.a > 1' --distinct .data.b --percentile 50 .data.version
     given '{"v":1.1}' '{"v":1.10}'
     answers '{"v":1.1,"count":2}' s -t T --count-by .data.v
@@ -131,10 +141,12 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
 @test "results and warnings do not depend on the number of threads" {
     seq 80000 | sed 's/.*/v=1.1 t=&ms n=-/; 70000s/1.1 /1.10 /' | esdb-append -q --lines -t Line s
     for threads in 1 4; do
-        esdb-read --all --threads "$threads" --parse logfmt --count-by .data.v --max .data.t --sum .data.n --max time >"$threads" 2>&1
+        esdb-read --all --threads "$threads" --parse logfmt --count-by .data.v --max .data.t --sum .data.n --max time >"$threads" 2>&1 ||
+            [ $? = 9 ]
     done
     cmp 1 4
-    assert_equal "$(grep -c warning: 4)" 3
+    assert_equal "$(grep -c warning: 4)" 2
+    grep -qF '"v":1.10,"count":1,' 4
 }
 
 @test "--top-by ranks by any statistic, and a terminal is told of it" {
@@ -143,7 +155,7 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
         run -0 esdb-read s --count-by .data.k --sum .data.n --mean .data.n --percentile 99 .data.n --max .data.k --top-by "${ranking%=*}"
         assert_equal "$(jq -j .k <<<"$output")" "${ranking#*=}"
     done
-    warns text-order '--top-by compared "9" and "10"' s --count-by .data.k --last '.data.n | values | tostring' --top-by last
+    fails text-order '--top-by compared "9" and "10"' s --count-by .data.k --last '.data.n | values | tostring' --top-by last
     run -2 esdb-read s --count-by .data.k --mean .data.n --top-by k
     assert_output --partial 'use one of: mean, count'
     run -2 esdb-read s --mean .data.n --top-by mean
@@ -195,7 +207,7 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
 
 @test "no advice strips one unit from numbers with two" {
     log go dur=95ms dur=1.2s
-    warns text-order 'makes one number of each' go --parse logfmt --max .data.dur
+    fails text-order 'makes one number of each' go --parse logfmt --max .data.dur
 }
 
 @test "hours of a date without a time of day cause a warning, but its days do not" {
@@ -212,4 +224,11 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//' <<<"$stderr"; }
     answers '{"count":2,"max":"2024-03-05T13:00:00.000000+00:00"}' app --log-time .data --log-time-format '%m/%d/%Y %T %p' --max time
     log kernel '03/05/2024 01:00:00 PM: suspend'
     answers '{"count":1,"max":"2024-03-05T01:00:00.000000+00:00"}' kernel --log-time .data --log-time-format '%m/%d/%Y %T' --max time
+}
+
+@test "--top-by fails if it leaves out a number in quotes, but not for a word" {
+    given '{"ms":5}' '{"ms":"n/a"}'
+    warns no-values 'left out 1 event' s --top 1 --top-by .data.ms
+    given '{"ms":"1200"}'
+    fails no-values 'left out 2 events' s --top 1 --top-by .data.ms
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A selector that compares a number with a value of another type keeps jq's result, and warns if the result depends on that.
+# A selector that compares a number with a value of another type keeps jq's result, and fails if the result depends on that.
 load ../lib/load
 
 setup() {
@@ -16,21 +16,21 @@ counts() {
 
 # bats test_tags=quick
 @test "a dash that counts as greater than a number is named once, and the advice gives the right count" {
-    run -0 --separate-stderr esdb-read web --select '.data.size > 100' --count
+    run -9 --separate-stderr esdb-read web --select '.data.size > 100' --count
     assert_output 3
-    assert_regex "$stderr" '^esdb-read: warning: the text "-" .* position 2.* \[text-order\]$'
-    assert_equal "${#stderr_lines[@]}" 1
-    advice=${stderr#*as in }
+    assert_regex "${stderr_lines[0]}" '^esdb-read: warning: the text "-" .* position 2.* \[text-order\]$'
+    assert_equal "${#stderr_lines[@]}" 2
+    advice=${stderr_lines[0]#*as in }
     counts 1 --select "${advice% \[*}"
 }
 
 @test "text that a comparison leaves out causes the warning too" {
     for selector in '.data.size < 100' '100 >= .data.size' '.data.size > "100"' '.data.size < 9 and .data.path == "/b"' \
         '.data.size > 1 and (.data.path | test("b+$"))'; do
-        run -9 esdb-read web --select "$selector" --count --strict
+        run -9 esdb-read web --select "$selector" --count
         assert_output --partial '[text-order]'
     done
-    run -9 esdb-read web --select '.data.size < 1' --any --strict
+    run -9 esdb-read web --select '.data.size < 1' --any
 }
 
 @test "there is no warning where the text decides nothing" {
@@ -47,9 +47,9 @@ counts() {
     sed '30000s/30000/"-"/' lines | esdb-append -q -t Request other
     esdb-append -q -t Request web <lines
     for threads in 1 4; do
-        run -9 esdb-read --all --from 4 --select '.data.size < 0' --count --strict --threads $threads
+        run -9 esdb-read --all --from 4 --select '.data.size < 0' --count --threads $threads
         assert_output --partial 'position 30003'
-        run -9 esdb-read --all --from 4 --count-by '.data.size < 0' --strict --threads $threads
+        run -9 esdb-read --all --from 4 --count-by '.data.size < 0' --threads $threads
         assert_output --partial 'position 30003'
     done
     esdb-stream delete other
@@ -58,7 +58,7 @@ counts() {
 
 @test "a key, a statistic and the condition of a fold warn like a selector" {
     for command in 'esdb-read --count-by' 'esdb-read --sum' 'esdb-fold --count'; do
-        run -9 $command '.data.size > 100' web --strict
+        run -9 $command '.data.size > 100' web
         assert_output --partial 'the text "-" was compared'
         run -0 $command '(.data.size | tonumber?) > 100' web --strict
     done
@@ -66,17 +66,17 @@ counts() {
 
 @test "the advice suits a number with a unit, and one from --arg" {
     printf '{"data":{"size":"%s"}}\n' 95kB 1200kB | esdb-append -q -t Upload web
-    run -0 --separate-stderr esdb-read web -t Upload --select '.data.size > 100' --count
-    advice=${stderr#*as in }
+    run -9 --separate-stderr esdb-read web -t Upload --select '.data.size > 100' --count
+    advice=${stderr_lines[0]#*as in }
     counts 1 -t Upload --select "${advice% \[*}"
-    run -0 esdb-read web --to 1 --select '.data.size > $n' --arg n 100 --count
+    run -9 esdb-read web --to 1 --select '.data.size > $n' --arg n 100 --count
     assert_output --partial 'use --argjson'
     counts 1 --to 1 --select '.data.size > $n' --argjson n 100
 }
 
 @test "a number is not equal to its spelling, and that causes a warning" {
     for selector in '.data.size == "2000"' '.data.size != "5"' '7 == .data.size' '.data.size | IN("5", "6")'; do
-        run -9 esdb-read web --select "$selector" --count --strict
+        run -9 esdb-read web --select "$selector" --count
         assert_output --partial 'they are not equal'
     done
     counts 1 --select '.data.size == "7"'
@@ -87,11 +87,11 @@ counts() {
 @test "the dash of an access log is less than a number, with a warning whose advice works" {
     printf '192.0.2.1 - - [05/Mar/2024:10:00:00 +0000] "GET / HTTP/1.1" 200 %s\n' 50 7000 - | esdb-append -q --lines -t Line web
     for selector in '100 > .data.bytes' '.data.bytes <= 100'; do
-        run -0 --separate-stderr esdb-read web -t Line --parse combined --select "$selector" --count
+        run -9 --separate-stderr esdb-read web -t Line --parse combined --select "$selector" --count
         assert_output 2
-        assert_regex "$stderr" 'null is less .*\[text-order\]$'
+        assert_regex "${stderr_lines[0]}" 'null is less .*\[text-order\]$'
     done
-    advice=${stderr#*as in }
+    advice=${stderr_lines[0]#*as in }
     advice=${advice/size/bytes}
     counts 1 -t Line --parse combined --select "${advice% \[*}"
     counts 1 -t Line --parse combined --select '.data.bytes > 100'
@@ -102,11 +102,11 @@ counts() {
 @test "no advice garbles or drops an amount with a comma" {
     printf '{"data":{"size":"%s"}}\n' n/a 20.00 1,250.00 | esdb-append -q -t Row bank
     for first in 0 1; do
-        run -0 --separate-stderr esdb-read bank --versions $first.. --select '.data.size > 100' --count
-        advice=${stderr#*as in }
+        run -9 --separate-stderr esdb-read bank --versions $first.. --select '.data.size > 100' --count
+        advice=${stderr_lines[0]#*as in }
         run -8 esdb-read bank --versions $first.. --select "${advice% \[*}" --count
     done
-    run -9 esdb-read bank --versions 2.. --select '.data.size > 100' --strict
+    run -9 esdb-read bank --versions 2.. --select '.data.size > 100'
     refute_output --partial tonumber
     run -8 esdb-read bank --versions 2.. --sum .data.size
     refute_output --partial tonumber

@@ -60,9 +60,9 @@ given() {
     assert_line --index 1 --partial 'left out 2 events'
 }
 
-@test "a maximum of numbers and strings has a warning" {
+@test "a maximum of numbers and strings fails" {
     given 7 '"-"'
-    run -0 --separate-stderr esdb-read s --max .data
+    run -9 --separate-stderr esdb-read s --max .data
     assert_output '{"count":2,"max":"-"}'
     assert_regex "$stderr" 'warning: --max met both numbers and strings'
     run -0 esdb-read s --max '.data | tonumber?'

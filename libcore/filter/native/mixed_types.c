@@ -57,29 +57,29 @@ static void warn_of_ordered_text(const struct es_mixed_types *t) {
     if (conversion)
         snprintf(advice, sizeof advice, "; %sconvert it, as in (.data.size | %s) > 100",
                  is_number ? "if it comes from --arg, use --argjson; otherwise " : "", conversion);
-    es_warn_once(ES_WARN_TEXT_ORDER,
-                 "the text \"%s\" was compared with a number (first at position %" PRIu64
-                 "), and in jq all text is greater%s",
-                 t->beginning, t->position, advice);
+    es_failure_once(ES_WARN_TEXT_ORDER,
+                    "the text \"%s\" was compared with a number (first at position %" PRIu64
+                    "), and in jq all text is greater%s",
+                    t->beginning, t->position, advice);
 }
 
 void es_mixed_types_warn(const struct es_mixed_types *t) {
     if (t->kind == ES_MIXED_ORDERED_TEXT)
         warn_of_ordered_text(t);
     else if (t->kind == ES_MIXED_DATES)
-        es_warn_once(ES_WARN_TEXT_ORDER,
-                     "the date \"%s\" was compared as text (first at position %" PRIu64
-                     "), which is not the order of time; convert both sides with strptime and mktime",
-                     t->beginning, t->position);
+        es_failure_once(ES_WARN_TEXT_ORDER,
+                        "the date \"%s\" was compared as text (first at position %" PRIu64
+                        "), which is not the order of time; convert both sides with strptime and mktime",
+                        t->beginning, t->position);
     else if (t->kind == ES_MIXED_QUOTED_NUMBER)
-        es_warn_once(ES_WARN_TEXT_ORDER,
-                     "the text \"%s\" was compared with the number %s (first at position %" PRIu64
-                     "), and in jq they are not equal; add or remove the quotes, or use --argjson instead of --arg",
-                     t->beginning, t->beginning, t->position);
+        es_failure_once(ES_WARN_TEXT_ORDER,
+                        "the text \"%s\" was compared with the number %s (first at position %" PRIu64
+                        "), and in jq they are not equal; add or remove the quotes, or use --argjson instead of --arg",
+                        t->beginning, t->beginning, t->position);
     else
-        es_warn_once(ES_WARN_TEXT_ORDER,
-                     "a dash or a missing field was compared with a number (first at position %" PRIu64
-                     "), and in jq its value null is less than every number; leave it out, as in "
-                     "(.data.size | numbers) < 100",
-                     t->position);
+        es_failure_once(ES_WARN_TEXT_ORDER,
+                        "a dash or a missing field was compared with a number (first at position %" PRIu64
+                        "), and in jq its value null is less than every number; leave it out, as in "
+                        "(.data.size | numbers) < 100",
+                        t->position);
 }

@@ -20,8 +20,7 @@ struct es_mixed_types {
 void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
                          const struct es_value *number, const struct esdb_event *e);
 
-/* The same for two strings that are ordered, if they are dates. Which field is the day may be unknown, so this is noted only for a
- * person and a strict audience. */
+/* The same for two strings that are ordered, if they are dates. If it is unknown which field is the day, either reading counts. */
 void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
                                const struct esdb_event *e);
 
