@@ -79,11 +79,11 @@ int cmd_open_store(unsigned flags, esdb **out) {
         return cmd_run_remotely(flags & ESDB_APPEND);
     int status = cmd_open_directory(flags, out);
 
-    if (status == 0 && (status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0)
+    if (status != 0)
+        return status;
+    if ((status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0 || (status = cmd_refuse_mistakes(*out)) != 0)
         cmd_leave_store(*out);
-    if (status == 0) {
-        cmd_warn_of_joined_types(*out);
+    else
         cmd_give_hints(*out);
-    }
     return status;
 }

@@ -20,7 +20,6 @@
 #include "format/text/json.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/filter/mistakes.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/ops/reader_checks.h"
 
@@ -294,8 +293,6 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     es_fold_advise_options(fold);
     if (r->keeps_state)
         es_fold_keep_state(fold, fmt_text(r->former_kind));
-    if (r->options.kind == ESDB_FOLD_TAGGED || r->options.kind == ESDB_FOLD_REDUCE)
-        es_warn_of_mistakes_before_fold(r->query.select);
     esdb_fold_on_progress(fold, show_progress, &r->progress);
     uint64_t as_of_us;
     if (r->archive)

@@ -30,13 +30,13 @@ void cmd_warn_of_constant_statistics(void) {
         if (!is_number(g->value) || !name || !es_has_word("last min max mean distinct", name))
             continue;
         if (strcmp(name, "last") == 0)
-            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
-                    "%slast is a statistic of a field, such as .data.ms; for the newest events, use %s%s",
-                    is_route ? "" : "--", is_route ? "reverse&limit=" : "--reverse --limit ", g->value);
+            es_failure(ES_WARN_DOUBTFUL_ARGUMENT,
+                       "%slast is a statistic of a field, such as .data.ms; for the newest events, use %s%s",
+                       is_route ? "" : "--", is_route ? "reverse&limit=" : "--reverse --limit ", g->value);
         else
-            es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
-                    "%s%s is a statistic of a field, such as .data.ms, but %s is the same for every event",
-                    is_route ? "" : "--", name, g->value);
+            es_failure(ES_WARN_DOUBTFUL_ARGUMENT,
+                       "%s%s is a statistic of a field, such as .data.ms, but %s is the same for every event",
+                       is_route ? "" : "--", name, g->value);
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cmd/common/cmd.h"
 #include "cmd/options/arguments.h"
 #include "cmd/process/served.h"
 #include "cmd/select/evidence.h"
@@ -11,6 +12,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/syntax/lexer.h"
 
 #define STREAMS_MAX 150000 /* the first names, which take a fraction of a second */
@@ -164,7 +166,7 @@ static bool split_types(esdb *db, const char *list, struct es_buffer *options) {
 }
 
 /* This is no sample, because a script must get the same warning in a store of any size. */
-void cmd_warn_of_joined_types(esdb *db) {
+static void warn_of_joined_types(esdb *db) {
     if (has_joined_types || cmd_selection()->flags & ESDB_UPCAST || !cmd_may_read_all())
         return;
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
@@ -174,12 +176,33 @@ void cmd_warn_of_joined_types(esdb *db) {
             find_type(db, cmd_query_of_all(), fmt_text(g->value), 0) != ESDB_END)
             continue;
         if (split_types(db, g->value, &options)) {
-            es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "no event has the type %s; for several types, repeat the option:%.*s",
-                    ES_SHELL_WORD(g->value), (int)options.len, cmd_buffer_text(&options).at);
+            es_failure(ES_WARN_DOUBTFUL_ARGUMENT, "no event has the type %s; for several types, repeat the option:%.*s",
+                       ES_SHELL_WORD(g->value), (int)options.len, cmd_buffer_text(&options).at);
             has_joined_types = true;
         }
         es_buffer_release(&options);
     }
+}
+
+/* ---- mistakes that are certain ---- */
+
+static bool prints_states(void) {
+    return strcmp(cmd_tool_name(), "esdb-fold") == 0 && !cmd_has("sum") && !cmd_has("count") && !cmd_has("stats");
+}
+
+int cmd_refuse_mistakes(esdb *db) {
+    warn_of_joined_types(db);
+    if (prints_states())
+        es_warn_of_mistakes_before_fold(cmd_selection());
+    else
+        es_warn_of_mistakes(cmd_selection());
+    return cmd_stop_after_failure();
+}
+
+int cmd_stop_after_failure(void) {
+    struct esdb_error err = {0};
+
+    return es_audience()->failed ? cmd_report(es_audience_check(es_audience(), &err), &err) : 0;
 }
 
 /* ---- fields, and the words that are sought in them ---- */
@@ -206,10 +229,6 @@ static const char *spell_path(struct es_buffer *b, const struct es_path *path) {
         }
     es_buffer_add(b, "", 1);
     return cmd_buffer_text(b).at;
-}
-
-static bool prints_states(void) {
-    return strcmp(cmd_tool_name(), "esdb-fold") == 0 && !cmd_has("sum") && !cmd_has("count") && !cmd_has("stats");
 }
 
 /* Like --where, the advised condition finds both 7 and "7". */

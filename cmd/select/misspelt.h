@@ -20,7 +20,11 @@ void cmd_suggest_for_follower(esdb *db, const struct esdb_query *q);
 /* For a stream that was just reported as missing. */
 void cmd_suggest_stream(esdb *db, struct esdb_text name);
 
-/* Warns everybody of --type A,B if the store has events of each of these types, and none of the type "A,B". */
-void cmd_warn_of_joined_types(esdb *db);
+/* Gives a failure for the mistakes of libcore/filter/mistakes.h, and for --type A,B if the store has events of each of these types,
+ * and none of the type "A,B". Returns like cmd_stop_after_failure(). */
+int cmd_refuse_mistakes(esdb *db);
+
+/* Reports the failures that were given so far, and returns their exit status, or 0. */
+int cmd_stop_after_failure(void);
 
 #endif

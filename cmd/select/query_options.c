@@ -77,7 +77,7 @@ static void check_expression(const char *text) {
     const char *found = strstr(text, "\\d");
 
     if (found && (found == text || found[-1] != '\\'))
-        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
+        es_failure(ES_WARN_DOUBTFUL_ARGUMENT, "--regex: \\d is the letter d in a POSIX expression; a digit is [0-9]");
 }
 
 /* A valid time of this length with these dashes is a date alone. */
@@ -230,8 +230,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)
         begin_log_time();
-    else if (uses_logged_us() && !es_names_field(q->match, "log_time"))
-        es_warn(ES_WARN_DOUBTFUL_ARGUMENT, ".logged_us is null without --log-time");
+    else if (uses_logged_us() && !es_names_field(q->match, "log_time") && !chosen.link) /* a link may have it */
+        es_failure(ES_WARN_DOUBTFUL_ARGUMENT, ".logged_us is null without --log-time");
     if (chosen.link)
         cmd_select_link(q, chosen.link);
 }

@@ -15,6 +15,7 @@
 #include "cmd/select/time_hints.h"
 #include "cmd/tail/tail.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/subscription/foreign_names.h"
@@ -192,15 +193,31 @@ static void warn_of_journal(const struct tail *t) {
     esdb_subscription_close(whole);
 }
 
-static int follow(struct tail *t, struct es_follower *f) {
+/* A selector that was recorded with a mistake would pass the intended events for good. */
+static int check_selector(const struct tail *t, struct es_follower *f) {
+    struct esdb_error err = {0};
     esdb_selector *selector;
 
-    if (esdb_selector_read(fmt_text(es_follower_state(f).selector), &selector, NULL) == 0) {
-        es_warn_of_absent_link_stream(t->db, esdb_selector_query(selector));
-        es_warn_of_foreign_names(esdb_selector_query(selector));
-        cmd_suggest_for_found(t->db, esdb_selector_query(selector));
-        esdb_selector_close(selector);
-    }
+    if (esdb_selector_read(fmt_text(es_follower_state(f).selector), &selector, NULL) != 0)
+        return 0;
+
+    const struct esdb_query *q = esdb_selector_query(selector);
+
+    es_warn_of_absent_link_stream(t->db, q);
+    es_warn_of_foreign_names(q);
+    cmd_suggest_for_found(t->db, q);
+
+    const int rc = es_refuse_mistakes(q, &err);
+
+    esdb_selector_close(selector);
+    return cmd_report(rc, &err);
+}
+
+static int follow(struct tail *t, struct es_follower *f) {
+    int status = check_selector(t, f);
+
+    if (status != 0)
+        return status;
     warn_of_journal(t);
     outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
@@ -209,7 +226,8 @@ static int follow(struct tail *t, struct es_follower *f) {
         cmd_wait_long();
     prepare_to_move(t, es_follower_state(f).sub);
 
-    int status = deliver(t, f);
+    status = deliver(t, f);
+
     struct es_follower_state end = es_follower_state(f);
 
     t->has_parked |= end.parked > 0;

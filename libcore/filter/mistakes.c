@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "libcore/base/error.h"
 #include "libcore/base/field_names.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/json_value.h"
@@ -127,6 +128,23 @@ static enum value follow_captures(const struct es_syntax *s, enum value input, u
     return is_call(s, "capture") ? CAPTURES : UNKNOWN;
 }
 
+/* ---- a path as the key of --where ---- */
+
+static int warn_of_path_as_key(struct esdb_text key) {
+    struct esdb_text path = key;
+
+    fmt_text_skip(&path, ".");
+    if (fmt_text_begins(path, "data."))
+        return es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT,
+                               "--where looks only at the metadata; for the data, use --select '.%.*s == ...'",
+                               (int)path.len, path.at);
+    if (fmt_text_skip(&path, "metadata."))
+        return es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT,
+                               "--where takes a key of the metadata, not a path; write %.*s instead of %.*s",
+                               (int)path.len, path.at, (int)key.len, key.at);
+    return 0;
+}
+
 /* ---- all of them ---- */
 
 struct es_mistakes es_find_mistakes(const struct es_syntax *condition) {
@@ -137,29 +155,50 @@ struct es_mistakes es_find_mistakes(const struct es_syntax *condition) {
     return found;
 }
 
-static void warn_of_mistakes(struct esdb_text condition, const char *(*describe)(const struct es_syntax *, char *)) {
-    if (!condition.at)
-        return;
+typedef const char *describer(const struct es_syntax *absent_field, char room[ES_ABSENT_FIELD_ROOM]);
 
+/* Returns whether there is a mistake that the audience has not accepted. */
+static bool warn_of_condition(struct esdb_text condition, describer *describe) {
     struct es_pool memory = {0};
     const struct es_syntax_tree tree = es_syntax_parse(es_jq_own_text(condition, NULL), &memory);
     const struct es_mistakes found = tree.is_complete ? es_find_mistakes(tree.root) : (struct es_mistakes){0};
     char room[ES_ABSENT_FIELD_ROOM];
+    bool has_failed = false;
 
     if (found.tests_assignment)
-        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, ES_ASSIGNMENT_ADVICE);
+        has_failed |= es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, ES_ASSIGNMENT_ADVICE) != 0;
     if (found.absent_field)
-        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the condition: %s", describe(found.absent_field, room));
+        has_failed |=
+            es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the condition: %s", describe(found.absent_field, room)) != 0;
     if (found.compares_capture)
-        es_warn_once(ES_WARN_TEXT_ORDER, "a capture is text, which in jq is greater than every number; convert it, "
-                                         "as in (capture(\"(?<ms>[0-9]+)\").ms | tonumber) > 100");
+        has_failed |= es_failure_once(ES_WARN_TEXT_ORDER,
+                                      "a capture is text, which in jq is greater than every number; convert it, "
+                                      "as in (capture(\"(?<ms>[0-9]+)\").ms | tonumber) > 100") != 0;
     es_pool_release(&memory);
+    return has_failed;
 }
 
-void es_warn_of_mistakes(struct esdb_text condition) {
-    warn_of_mistakes(condition, es_describe_absent_field);
+static int warn_of_mistakes(const struct esdb_query *q, describer *describe) {
+    bool has_failed = q->select.at && warn_of_condition(q->select, describe);
+
+    for (size_t i = 0; i < q->where_count; i++)
+        has_failed |= warn_of_path_as_key(q->where[i].key) != 0;
+    return has_failed ? ESDB_EINCOMPLETE : 0;
 }
 
-void es_warn_of_mistakes_before_fold(struct esdb_text condition) {
-    warn_of_mistakes(condition, describe_absent_field_before_fold);
+int es_warn_of_mistakes(const struct esdb_query *q) {
+    return warn_of_mistakes(q, es_describe_absent_field);
+}
+
+int es_warn_of_mistakes_before_fold(const struct esdb_query *q) {
+    return warn_of_mistakes(q, describe_absent_field_before_fold);
+}
+
+int es_refuse_mistakes(const struct esdb_query *q, struct esdb_error *err) {
+    const bool has_mistake = es_warn_of_mistakes(q) != 0;
+    const int rc = es_audience_check(es_audience(), err);
+
+    /* The audience of a program that has set none remembers no failure. */
+    return rc == 0 && has_mistake ? es_fail(err, ESDB_EINCOMPLETE, "the selector has a mistake, which a warning names")
+                                  : rc;
 }

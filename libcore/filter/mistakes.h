@@ -1,10 +1,11 @@
-/* mistakes.h: conditions that are valid jq, but cannot be meant.
+/* mistakes.h: conditions that are valid, but cannot be meant.
  *
- * A mistake follows from the text of the condition alone, whatever the events are. So it is a warning for everybody, in every
+ * A mistake follows from the text of the condition alone, whatever the events are. So it is a failure, in every
  * interface. Anything that a correct condition could contain is left to the hints of the tools. */
 #ifndef ES_FILTER_MISTAKES_H
 #define ES_FILTER_MISTAKES_H
 
+#include "libcore/esdb.h"
 #include "libcore/filter/syntax/tree.h"
 
 struct es_mistakes {
@@ -15,12 +16,16 @@ struct es_mistakes {
 
 struct es_mistakes es_find_mistakes(const struct es_syntax *condition);
 
-/* Warns of each mistake in a condition whose input is an event. The condition may be absent. */
-void es_warn_of_mistakes(struct esdb_text condition);
+/* Gives a failure for each mistake in `select` and `where`. Returns like es_failure(). */
+int es_warn_of_mistakes(const struct esdb_query *q);
 
 /* The same for the filter of a fold, whose author may have meant a member of the state. Call it before the events are read: an
  * audience that sums up then hears this advice instead of the cursor's. */
-void es_warn_of_mistakes_before_fold(struct esdb_text condition);
+int es_warn_of_mistakes_before_fold(const struct esdb_query *q);
+
+/* For whoever is about to record the query, or to act on its events. ESDB_EINCOMPLETE: it has a mistake, or the audience has
+ * failed for another reason. */
+int es_refuse_mistakes(const struct esdb_query *q, struct esdb_error *err);
 
 /* Returns whether the node takes a member from its input that no event has. */
 bool es_is_absent_field(const struct es_syntax *s);

@@ -9,10 +9,12 @@
 #include "format/tombstone_record.h"
 #include "libcore/append/roll.h"
 #include "libcore/append/second_look.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/link/link_program.h"
 #include "libcore/link/recreated.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/hidden.h"
 
 /* Fills the batch with a change of the link, or leaves it empty. */
 typedef int (*decide_fn)(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err);
@@ -127,10 +129,14 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
         return es_fail(err, ESDB_EUSAGE, "a link takes no notices of erasures");
     if (d->program.at && q->select.at && q->flags & ESDB_INVERT)
         return es_fail(err, ESDB_EUSAGE, "a link with a program cannot invert --select; use '(EXPR) | not'");
-    int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
+    struct esdb_query trial = *q;
+    trial.flags |= ES_ALLOWS_MISTAKES;
+    int rc = esdb_cursor_resume(db, &trial, NULL, 0, &c, err);
     if (rc < 0)
         return rc;
     esdb_cursor_close(c);
+    if ((rc = es_refuse_mistakes(q, err)) < 0)
+        return rc;
     return d->program.at ? es_link_program_check(d->program, q->select, err) : 0;
 }
 

@@ -6,6 +6,7 @@
 #include "libcore/link/link.h"
 #include "libcore/link/link_lag.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 
 #define SPEED_LASTS_US 5000000u /* a busy runner saves more often than this */
@@ -53,6 +54,7 @@ int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *fr
     struct esdb_bookmark bookmark = {.position = from->position, .checked = from->checked};
     struct esdb_query q = *esdb_selector_query(l->selector);
     q.select = (struct esdb_text){0};
+    q.flags |= ES_ALLOWS_MISTAKES; /* one link must not stop the others of its runner */
     q.step_max = step_max;
     return esdb_cursor_resume(l->db, &q, &bookmark, 0, out, err);
 }

@@ -25,6 +25,7 @@ void es_warn_of_unix_time_position(esdb *db, const char *option, const char *val
     if (seconds < ES_UNIX_TIME_MIN || seconds % BILLION == 0 || seconds > es_clock_us() / 1000000 + YEAR_SECONDS ||
         esdb_end_position(db, &end, NULL) != 0 || position <= end)
         return;
-    es_warn(ES_WARN_DOUBTFUL_ARGUMENT, "--%s: the store has no position %llu; for a time, use --%s @%llu", option,
-            (unsigned long long)position, strcmp(option, "to") == 0 ? "until" : "since", (unsigned long long)seconds);
+    es_failure(ES_WARN_DOUBTFUL_ARGUMENT, "--%s: the store has no position %llu; for a time, use --%s @%llu", option,
+               (unsigned long long)position, strcmp(option, "to") == 0 ? "until" : "since",
+               (unsigned long long)seconds);
 }

@@ -92,8 +92,8 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
     es_select_init(&c->select, &c->filter);
     c->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     c->select.reports = q->flags & ES_REPORTS_SELECT;
-    if (rc == 0 && !c->filter.is_silent)
-        es_warn_of_mistakes(q->select);
+    if (rc == 0 && !(q->flags & (ES_OMITS_SILENTLY | ES_ALLOWS_MISTAKES)))
+        es_warn_of_mistakes(q);
     return rc == 0 ? begin(c, err) : rc;
 }
 

@@ -31,6 +31,9 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
  * tombstone: a notice says that hidden events may have been delivered. */
 #define ES_READS_UNTIL_DAMAGE (1u << 27)
 
+/* No failure for a mistake in the filters (mistakes.h): the caller looks for them itself, or did when it recorded them. */
+#define ES_ALLOWS_MISTAKES (1u << 26)
+
 /* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to
  * the one at which the cursor began. */
 uint64_t es_cursor_checked(const esdb_cursor *c);

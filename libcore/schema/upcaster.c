@@ -167,8 +167,8 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
         esdb_upcaster_close(u);
         return es_fail(err, rc, "upcasting");
     }
-    if (!u->filter.is_silent)
-        es_warn_of_mistakes(results.select);
+    if (!(q->flags & (ES_OMITS_SILENTLY | ES_ALLOWS_MISTAKES)))
+        es_warn_of_mistakes(&results);
     *stored = rest;
     *out = u;
     return 0;

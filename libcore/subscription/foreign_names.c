@@ -30,6 +30,6 @@ void es_warn_of_foreign_names(const struct esdb_query *q) {
 
     for (size_t i = 0; i < q->stream_count && !(q->flags & ESDB_REGEX); i++)
         if (es_explain_foreign_name(q->streams[i], advice))
-            es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "%.*s: no such stream can exist; %s", (int)q->streams[i].len,
-                         q->streams[i].at, advice);
+            es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "%.*s: no such stream can exist; %s", (int)q->streams[i].len,
+                            q->streams[i].at, advice);
 }

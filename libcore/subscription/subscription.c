@@ -11,12 +11,14 @@
 #include "format/system_streams.h"
 #include "libcore/append/second_look.h"
 #include "libcore/base/warning.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/lost_selector.h"
@@ -533,11 +535,15 @@ static bool uses_now(struct esdb_text program) {
 
 int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *cursor;
-    int rc = esdb_cursor_resume(db, q, NULL, 0, &cursor, err);
+    struct esdb_query trial = *q;
+    trial.flags |= ES_ALLOWS_MISTAKES;
+    int rc = esdb_cursor_resume(db, &trial, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
     esdb_cursor_close(cursor);
     es_warn_of_foreign_names(q);
+    if ((rc = es_refuse_mistakes(q, err)) < 0)
+        return rc;
     if (q->select.at && uses_now(q->select))
         es_hint("the condition uses 'now', but each event is tested only once, and one that does not match then is "
                 "passed for good; to act on deadlines, run esdb-read with this condition periodically");

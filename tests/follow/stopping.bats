@@ -148,14 +148,14 @@ at_terminal() { run script -qec "$*" /dev/null; }
     assert_output 'esdb-sub: warning: n: dropped 1 parked event with the subscription, at position 1 [parked-events]'
 }
 
-@test "a subscription to \$all gets the hint that a read gets, once in each run" {
+@test "a subscription to \$all is refused with the advice that a read gets" {
     events 1 a | esdb-append -q
     hint='warning: $all: no such stream can exist; for all streams, use --all [doubtful-argument]'
     for _ in 1 2; do
-        run -0 esdb-tail --name n '$all' --once
-        assert_output "esdb-tail: $hint"
+        run -9 esdb-tail --name n '$all' --once
+        assert_line --index 0 "esdb-tail: $hint"
     done
-    run -0 esdb-sub create other '$ce-order'
+    run -9 esdb-sub create other '$ce-order'
     assert_output --partial "use the pattern 'order-*'"
 }
 

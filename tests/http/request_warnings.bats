@@ -145,8 +145,9 @@ log() {
 # bats test_tags=connection
 @test "by address, a follower that reconnects does not repeat a warning" {
     log 'took 5'
+    esdb-link create view web
     start_server
-    esdb-tail -S "$URL" web --from 1700000000 >got 2>said 3>&- &
+    esdb-tail -S "$URL" --name n '$link:view' >got 2>said 3>&- &
     CLIENTS+=($!)
     wait_for 60 grep -q doubtful-argument said
     stop_server

@@ -437,13 +437,14 @@ class Query:
     def add_select(self):
         self.select = self.expression()
         self.give("--select", self.select)
+        self.give("--no-warn", "doubtful-argument,text-order,rounded-number")  # random conditions are compared with jq
 
     def path(self):
         return self.rng.choice([".data.total", ".data.n", ".data.s", ".data", ".metadata.shop", ".metadata.actor_id", ".event_type", ".stream_id", ".version", ".position",
                                 '.data["a b"]', '.data."\u00fc"', ".data.o.n", ".data.list", ".metadata.tags", ".no", '.data["$x"]', ".epoch_us", ".event_id", ".data_content_type"])
 
     def operand(self):
-        return self.rng.choice(["1", "7", "7.0", "0.1", "-3", "100", "1e2", "9007199254740993", '"north"', '"K\\u00f6ln"', '"OrderPlaced"', '"order-1"', "null", "true", "false", '""', "[]", "{}"])
+        return self.rng.choice(["1", "7", "7.0", "0.1", "-3", "100", "1e2", "9007199254740993.0", '"north"', '"K\\u00f6ln"', '"OrderPlaced"', '"order-1"', "null", "true", "false", '""', "[]", "{}"])
 
     def condition(self):
         rng = self.rng

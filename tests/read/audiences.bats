@@ -26,8 +26,8 @@ heard_by() {
     local -A expected=([everybody]='1 1 1 9' [strict]='1 0 1 9' [person]='1 0 0 0' [nobody]='0 0 0 0')
     local store seen
     for store in "$ESDB_STORE" "$URL"; do
-        at_terminal "${@:3}" -S "$store" >terminal
-        "${@:3}" -S "$store" >/dev/null 2>script
+        at_terminal "${@:3}" -S "$store" >terminal || [ $? = 9 ]
+        "${@:3}" -S "$store" >/dev/null 2>script || [ $? = 9 ]
         run --separate-stderr "${@:3}" -S "$store" --strict
         printf %s "$stderr" >strict
         seen="$(grep -hcF -e "$2" terminal script strict | xargs) $status" || true
@@ -45,15 +45,15 @@ heard_by() {
     heard_by everybody 'write ==' esdb-tail web --until-end --select '.data.ms = 5'
     heard_by everybody 'a capture is text' esdb-read web --select '.data.line | capture("(?<n>[0-9]+)") | 100 < .n'
     heard_by everybody '--reverse --limit 5' esdb-read web --last 5
-    expect 200 GET '/streams/web?last=5'
-    assert_regex "$(header Esdb-Message)" 'reverse&limit=5'
+    expect 409 GET '/streams/web?last=5'
+    assert_regex "$output" 'reverse&limit=5'
 }
 
-@test "a subscription with such a condition warns its own runs, and nobody else" {
+@test "a subscription with such a condition stops its own runs, and nobody else" {
     requests
-    run -0 esdb-sub create slow web --from start --select '.ms > 9'
+    esdb-sub create slow web --from start --select '.ms > 9' --no-warn doubtful-argument
+    run -9 esdb-tail --name slow --once
     assert_output --partial 'write .data.ms'
-    run -9 esdb-tail --name slow --once --strict
     run -0 esdb-sub info slow
     assert_equal "$(jq .checkpoint <<<"$output")" "$(esdb-sub create new web --from start && esdb-sub info new | jq .checkpoint)"
     for command in 'sub list' stat doctor 'scavenge --keep 1 --no-require-snapshot web'; do
@@ -201,7 +201,7 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
 @test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
-    heard_by strict '[text-order]' esdb-read bank --select '.data >= "15/08/2024"'
+    heard_by everybody '[text-order]' esdb-read bank --select '.data >= "15/08/2024"'
     heard_by nobody esdb esdb-read bank --select '.data >= "01/01/2024"'
     heard_by nobody esdb esdb-read web --select '.data.day >= "2024-02-15"'
     stop_server

@@ -192,6 +192,7 @@ LONG_STATE='reduce=.%2B[$event]'
 }
 
 @test "doubtful-argument: a selector reads the environment, or a field that events lack" {
+    KIND=failure
     given 1 2
     tool_and_address esdb-read s --select 'env.A == null'
     both_answers 'select=env.A==null'
@@ -230,17 +231,11 @@ asks_for_times() {
 }
 
 @test "text-order: a dash is compared with a number" {
+    KIND=failure
     given 5 6 '"-"'
     tool_and_address esdb-read s --select '.data > 1'
     both_answers 'select=.data%3E1'
     python_read 'select=".data > 1"'
-}
-
-@test "merged-keys: two versions are one number" {
-    given '"v=1.1"' '"v=1.10"'
-    tool_and_address esdb-read s --parse logfmt --count-by .data.v
-    small_answer '/streams/s?parse=logfmt&count-by=.data.v'
-    large_answer "/streams/big?parse=logfmt&count-by=.data.v&$LONG_COLUMNS"
 }
 
 @test "no-values: a field is misspelt" {
@@ -253,6 +248,7 @@ asks_for_times() {
 }
 
 @test "rounded-number: jq computes with a long integer" {
+    KIND=failure
     given 1 2 9007199254740993
     [ "$(jq . <<<9007199254740993)" != 9007199254740993 ] || skip 'this libjq keeps large numbers'
     tool_and_address esdb-read s --select '.data + 1 > 0'

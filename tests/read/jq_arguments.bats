@@ -93,8 +93,8 @@ refused() {
     export WHO=bob
     for variable in env.WHO '$ENV.WHO' '$ENV["WHO"]' '"\(env | .WHO)"'; do
         run_split esdb-read s --select ".data.user == $variable"
-        assert_success
-        assert_equal "${stderr#*.}" 'WHO is null, because jq programs get no environment; write $WHO and add --arg WHO "$WHO" [doubtful-argument]'
+        assert_failure 9
+        assert_equal "$(head -n 1 <<<"${stderr#*.}")" 'WHO is null, because jq programs get no environment; write $WHO and add --arg WHO "$WHO" [doubtful-argument]'
     done
     assert_equal "$(esdb-read s --count --select '.data.user == $WHO' --arg WHO "$WHO")" 1
     run_split esdb-read s --jq '[.data.env.A, "env.A", {env: 1}, env.TZ, $x] | empty # env.A' --arg x env.A
@@ -109,20 +109,22 @@ refused() {
         expect 200 GET "$path&arg=who=bob&arg=unused="
         assert_json .event_id e1
         expect 400 GET "$path&arg=who"
-        expect 200 GET "${path/\$who/env.WHO}"
-        assert_regex "$(header Esdb-Message)" 'env.WHO is null'
+        expect 409 GET "${path/\$who/env.WHO}"
+        assert_regex "$output" 'env.WHO is null'
     done
     expect 400 GET '/events?arg=who=bob'
     expect 200 GET '/state/s?reduce=$n&argjson=n=-4'
     assert_output -- -4
-    expect 200 GET '/state/s?reduce=env.WHO'
-    assert_regex "$(header Esdb-Message)" 'env.WHO is null'
+    expect 409 GET '/state/s?reduce=env.WHO'
+    assert_regex "$output" 'env.WHO is null'
     expect 200 GET '/traces/chain/e1?jq=$a&arg=a=b=c'
     assert_output '"b=c"'
     expect 201 PUT "/subscriptions/bobs?stream=s&$select&arg=who=bob"
     assert_equal "$(esdb-tail -S "$URL" --name bobs s --once --select '.data.user==$who' --arg who bob --jq .version)" 1
     echo '$ARGS.named, env.WHO' >program.jq
     run_split esdb-read -S "$URL" s -n 1 --jq-file program.jq --arg a b
-    assert_output $'{"a":"b"}\nnull'
+    assert_failure 9
     assert_equal "$(grep -c 'env.WHO is null' <<<"$stderr")" 1
+    run -0 esdb-read -S "$URL" s -n 1 --jq-file program.jq --arg a b --no-warn doubtful-argument
+    assert_output $'{"a":"b"}\nnull'
 }

@@ -15,7 +15,7 @@ at_terminal() {
 @test "each slip is pointed out at a terminal" {
     requests
     run at_terminal esdb-read s --count --select '.data.ms = 5'
-    assert_output $'esdb-read: warning: = assigns a value, which counts as true for every event; to compare, write == [doubtful-argument]\n4'
+    assert_line --index 0 'esdb-read: warning: = assigns a value, which counts as true for every event; to compare, write == [doubtful-argument]'
     for command in 'read s --select' 'read s --jq' 'fold s --count' 'tail s --until-end --select' 'sub create n s --select'; do
         run at_terminal esdb $command '.ms == $n' --argjson n 5
         assert_output --partial 'events have no .ms; for a member of the data, write .data.ms'

@@ -119,7 +119,7 @@ formats() {
     run_split esdb-fold app --log-time .data --count ".logged_us == $us"
     assert_output 3
     run_split esdb-read app -n 1 --jq .logged_us
-    assert_output null
+    assert_failure 9
     assert_regex "$stderr" 'warning: .logged_us is null without --log-time'
 }
 

@@ -154,8 +154,8 @@ esdb-read: try 'esdb-read --help'"
 @test "\\d in a regular expression is pointed out" {
     events 1 order-7 | esdb-append -q
     run_split esdb-read --regex 'order-\d' --count
-    assert_success
-    assert_equal "$stderr" 'esdb-read: warning: --regex: \d is the letter d in a POSIX expression; a digit is [0-9] [doubtful-argument]'
+    assert_failure 9
+    assert_equal "$(head -n 1 <<<"$stderr")" 'esdb-read: warning: --regex: \d is the letter d in a POSIX expression; a digit is [0-9] [doubtful-argument]'
     run_split esdb-read --regex 'order-[0-9]' --count
     assert_equal "$output$stderr" 1
 }

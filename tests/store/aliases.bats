@@ -108,11 +108,9 @@ use_every_alias() {
     seq 30000 | esdb-append -q --lines -t Line later
     start_server
     for command in esdb-read 'esdb-read -v' "esdb-read -S $URL" 'esdb-tail --once' 'esdb-fold --sum .data.n'; do
-        run -9 $command web --strict -t warn,error
+        run -9 $command web -t warn,error
         assert_output --partial 'repeat the option: --type warn --type error'
     done
-    run -0 esdb-read web --count -t warn,error
-    assert_output --partial warning
     assert_equal "$(esdb-read web --count --type warn --type error)" 2
     esdb-append -q -t warn,error --no-data other
     run -0 esdb-read web --strict --count -t warn,error -t warn,absent

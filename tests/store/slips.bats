@@ -149,11 +149,11 @@ advises() {
 
 @test "a Unix time that is taken for a position gets a warning, and a number for no limit does not" {
     esdb-append -q -t A --no-data timed
-    run -0 esdb-read timed --count --to 1700000001
+    run -9 esdb-read timed --count --to 1700000001
     assert_output --partial 'warning: --to: the store has no position 1700000001; for a time, use --until @1700000001'
-    run -0 esdb-read timed --from 1700000001000
+    run -9 esdb-read timed --from 1700000001000
     assert_output --partial 'use --since @1700000001'
-    run -0 esdb-tail timed --until-end --from 1700000001
+    run -9 esdb-tail timed --until-end --from 1700000001
     assert_output --partial 'use --since @1700000001'
     for to in pos:1700000001 1000000000 2147483647 9999999999 1000000000000 9223372036854775808; do
         run -0 esdb-read timed --count --to $to

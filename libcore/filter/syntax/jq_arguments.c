@@ -258,10 +258,11 @@ void es_jq_warn_of_environment(struct esdb_text program, const char *option) {
 
         if (len == 0 || fmt_text_is(name, "TZ")) /* the time zone is the one variable that programs get */
             continue;
-        es_warn(ES_WARN_DOUBTFUL_ARGUMENT,
-                "%s%s%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %s \"$%.*s\"",
-                option ? option : "", option ? ": " : "", is_variable ? "$ENV" : "env", len, name.at, len, name.at,
-                ES_SHELL_TEXT(((struct esdb_text){name.at, (size_t)len})), len, name.at);
+        es_failure(
+            ES_WARN_DOUBTFUL_ARGUMENT,
+            "%s%s%s.%.*s is null, because jq programs get no environment; write $%.*s and add --arg %s \"$%.*s\"",
+            option ? option : "", option ? ": " : "", is_variable ? "$ENV" : "env", len, name.at, len, name.at,
+            ES_SHELL_TEXT(((struct esdb_text){name.at, (size_t)len})), len, name.at);
         return;
     }
 }
