@@ -10,6 +10,7 @@
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/parse.h"
 
+struct es_format_check;
 struct es_grep;
 struct es_literal;
 struct es_log_time;
@@ -56,6 +57,7 @@ struct es_filter {
     uint64_t warned;                          /* the set of its warnings so far */
     bool is_silent;                           /* it gives no warnings */
     struct es_heir *heir;                     /* owned; NULL: no time is inherited */
+    struct es_format_check *format_check;     /* in `memory`; NULL: none (query/format_check.h) */
     bool selects_by_time;                     /* --select names .logged_us */
     bool all_tags, invert;
     bool any; /* false: all events pass */

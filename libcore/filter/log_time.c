@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/checksum.h"
 #include "format/text/compare.h"
@@ -32,6 +33,7 @@
 
 #define UNTIMED_EXAMINED 1000u /* events without a time that are read again in each order of a date */
 
+#define NEEDS_ORDER "--log-time needs the order of day, month and year to read these dates; give it %s"
 #define ORDERS 3u
 static const char *const orders[ORDERS] = {"DMY", "MDY", "YMD"};
 
@@ -240,7 +242,8 @@ static enum es_logged guess(struct es_log_time *t, const struct source *s, struc
     enum es_logged found = es_logged_time(text, s->order, e->epoch_us, &t->offsets, epoch_us);
     uint64_t number_us;
     if (found == ES_LOGGED_AM || found == ES_LOGGED_DOUBTFUL_PM) {
-        note_half_day(t, e->stream_id, found);
+        if (found == ES_LOGGED_AM || es_is_near_range(&t->offsets, *epoch_us))
+            note_half_day(t, e->stream_id, found);
         found = ES_LOGGED_FOUND;
     }
     bool may_tell_more = found == ES_LOGGED_NONE || (found == ES_LOGGED_FOUND && !t->has_number_and_date);
@@ -266,7 +269,8 @@ static enum es_logged read_with_format(struct es_log_time *t, const struct sourc
         note(&t->format_has_matched);
         if (found != ES_LOGGED_DOUBTFUL_PM)
             return found;
-        note(&t->format_has_left_pm);
+        if (es_is_near_range(&t->offsets, *epoch_us))
+            note(&t->format_has_left_pm);
         return ES_LOGGED_FOUND;
     }
     if (!t->is_format_only)
@@ -325,6 +329,10 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e) {
     uint64_t ignored;
     return es_logged_is_found(es_log_time_read(t, e, &ignored)) && t->offsets.has_date_alone;
+}
+
+bool es_log_time_has_read_any(const struct es_log_time *t) {
+    return t->times_read > 0;
 }
 
 bool es_log_time_has_assumed_zone(const struct es_log_time *t) {
@@ -395,14 +403,25 @@ void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e)
             try_orders(t, s, e);
 }
 
-/* Names the orders that can read the most dates. */
-static void warn_of_order(const struct es_log_time *t) {
-    const struct esdb_text path = t->lacks_order->text;
-    struct es_buffer choices = {0};
+static unsigned most_dates_in_order(const struct es_log_time *t) {
     unsigned most = 0;
     for (size_t i = 0; i < ORDERS; i++)
         if (t->dates_in_order[i] > most)
             most = t->dates_in_order[i];
+    return most;
+}
+
+/* One such date among many readable ones is an odd line, such as a banner. */
+bool es_log_time_lacks_order(const struct es_log_time *t) {
+    const unsigned most = most_dates_in_order(t);
+    return most > (t->times_read > 0 ? 1 : 0) && most * TIMES_PER_UNREAD_CLOCK >= MIN(t->times_read, TIMES_COUNTED);
+}
+
+/* Names the orders that can read the most dates. */
+static void warn_of_order(const struct es_log_time *t) {
+    const struct esdb_text path = t->lacks_order->text;
+    const unsigned most = most_dates_in_order(t);
+    struct es_buffer choices = {0};
     for (size_t i = 0; i < ORDERS; i++) {
         char value[ES_SHELL_WORD_ROOM];
         if (t->dates_in_order[i] < most)
@@ -410,10 +429,11 @@ static void warn_of_order(const struct es_log_time *t) {
         snprintf(value, sizeof value, "%s %.*s", orders[i], (int)path.len, path.at);
         es_buffer_printf(&choices, "%s%s", choices.len > 0 ? " or " : "", ES_SHELL_WORD(value));
     }
-    if (!choices.failed)
-        es_warn_once(ES_WARN_MISSING_TIME,
-                     "--log-time needs the order of day, month and year to read these dates; give it %.*s",
-                     (int)choices.len, choices.chars);
+    const char *advice = choices.failed ? "DMY, MDY or YMD before the path" : choices.chars;
+    if (es_log_time_lacks_order(t) && !es_audience()->follows)
+        es_failure_once(ES_WARN_UNREADABLE_TIMES, NEEDS_ORDER, advice);
+    else
+        es_warn_once(ES_WARN_MISSING_TIME, NEEDS_ORDER, advice);
     es_buffer_release(&choices);
 }
 
@@ -439,7 +459,8 @@ static void note_jump(struct es_log_time *t, struct es_recent_times *r, const st
     if (r->times_since_jump <= TIMES_IN_TRACE_MAX && words < r->jump_words && !is_jump(r->before_jump_us, epoch_us)) {
         if (!r->is_jump_in_trace)
             note(&t->has_mixed_logs);
-        else if (t->date_in_trace == 0)
+        else if (t->date_in_trace == 0 &&
+                 (es_log_time_is_in_bounds(t, r->last_us) || es_log_time_is_in_bounds(t, epoch_us)))
             t->date_in_trace = r->jump_position + 1;
     }
     r->before_jump_us = r->last_us;
@@ -495,48 +516,48 @@ void es_log_time_warn(struct es_log_time *t) {
     if (t->lacks_order && is_new(t, MISSING_ORDER))
         warn_of_order(t);
     if (t->offsets.foreign_zone && is_new(t, FOREIGN_ZONE))
-        es_warn_once(ES_WARN_TIME_ZONE,
-                     "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
-                     t->offsets.foreign_zone);
+        es_failure_once(ES_WARN_TIME_ZONE,
+                        "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",
+                        t->offsets.foreign_zone);
     if (t->offsets.lacks_local_zone && is_new(t, UNKNOWN_ZONE))
-        es_warn_once(ES_WARN_TIME_ZONE, "--log-time: local times cannot be read, because TZ names no known zone; "
-                                        "check its spelling, and that tzdata is installed");
+        es_failure_once(ES_WARN_TIME_ZONE, "--log-time: local times cannot be read, because TZ names no known zone; "
+                                           "check its spelling, and that tzdata is installed");
     if (t->offsets.has_ambiguous_time && is_new(t, AMBIGUOUS_TIME))
-        es_warn_once(ES_WARN_TIME_ZONE,
-                     "--log-time: the clocks went back, and lines of the repeated hour were all taken for its first "
-                     "occurrence; choose a range that includes both occurrences or neither");
+        es_failure_once(ES_WARN_TIME_ZONE,
+                        "--log-time: the clocks went back, and lines of the repeated hour were all taken for its first "
+                        "occurrence; choose a range that includes both occurrences or neither");
     if (doubts_pm(t) && is_new(t, DOUBTFUL_PM))
-        es_warn_once(
+        es_failure_once(
             ES_WARN_GUESSED_TIME,
             "--log-time: \"PM:\" after a time was read as the afternoon, but it may begin a message; %s",
             ES_ADVICE(
                 "describe the log's date and time with --log-time-format, where %T has 24 hours and %r has AM or PM"));
     if (t->format_has_left_pm && is_new(t, UNREAD_PM))
-        es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format: times that PM follows were read as before noon; "
-                                           "add %%p to the format");
+        es_failure_once(ES_WARN_GUESSED_TIME, "--log-time-format: times that PM follows were read as before noon; "
+                                              "add %%p to the format");
     if (t->format.flaw && t->format_has_matched && is_new(t, FLAWED_FORMAT))
-        es_warn_once(ES_WARN_DOUBTFUL_ARGUMENT, "--log-time-format: %s", t->format.flaw);
+        es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "--log-time-format: %s", t->format.flaw);
     if (t->format_has_missed && !t->format_has_matched && is_new(t, UNMATCHED_FORMAT))
         es_warn_once(ES_WARN_GUESSED_TIME, "--log-time-format matched none of the values that were read; %s",
                      ES_ADVICE(t->is_format_only ? "with --log-time-only, it must match from their first character on"
                                                  : "correct it, or leave it out if esdb knows their form"));
     if (has_many_unread_clocks(t) && is_new(t, UNREAD_CLOCKS))
-        es_warn_once(ES_WARN_GUESSED_TIME,
-                     "--log-time: lines such as that at position %" PRIu64 " got the time of an earlier line, "
-                     "although they show a time of day; %s",
-                     t->unread_clocks.first_position,
-                     ES_ADVICE(t->is_format_only
-                                   ? "check that --log-time-format describes them"
-                                   : "describe it with --log-time-format or cut it out with --parse; "
-                                     "if it is not their own, give the log's format and --log-time-only"));
+        es_failure_once(ES_WARN_GUESSED_TIME,
+                        "--log-time: lines such as that at position %" PRIu64 " got the time of an earlier line, "
+                        "although they show a time of day; %s",
+                        t->unread_clocks.first_position,
+                        ES_ADVICE(t->is_format_only
+                                      ? "check that --log-time-format describes them"
+                                      : "describe it with --log-time-format or cut it out with --parse; "
+                                        "if it is not their own, give the log's format and --log-time-only"));
     if (t->date_in_trace > 0 && !t->has_mixed_logs && is_new(t, DATE_IN_TRACE))
-        es_warn_once(ES_WARN_GUESSED_TIME,
-                     "--log-time: a date inside the line at position %" PRIu64 " was read as its time, although it is "
-                     "far from the times around it; if it is part of a message, %s",
-                     t->date_in_trace - 1,
-                     ES_ADVICE("give the log's format with --log-time-format, and add --log-time-only"));
+        es_failure_once(
+            ES_WARN_GUESSED_TIME,
+            "--log-time: a date inside the line at position %" PRIu64 " was read as its time, although it is "
+            "far from the times around it; if it is part of a message, %s",
+            t->date_in_trace - 1, ES_ADVICE("give the log's format with --log-time-format, and add --log-time-only"));
     if (t->has_number_alone && t->has_number_and_date && is_new(t, NUMBER_AND_DATE))
-        es_warn_once(ES_WARN_GUESSED_TIME,
-                     "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "
-                     "cut the time out with --parse, or read seconds with --log-time-format %%s --log-time-only");
+        es_failure_once(ES_WARN_GUESSED_TIME,
+                        "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "
+                        "cut the time out with --parse, or read seconds with --log-time-format %%s --log-time-only");
 }

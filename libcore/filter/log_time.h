@@ -68,6 +68,11 @@ uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e)
 /* Returns whether the time of this event, or of one that was read before, is a date without a time of day. */
 bool es_log_time_is_date_alone(struct es_log_time *t, const struct esdb_event *e);
 
+bool es_log_time_has_read_any(const struct es_log_time *t);
+
+/* Returns whether many events were left out only because the order of their dates is missing. */
+bool es_log_time_lacks_order(const struct es_log_time *t);
+
 /* Returns whether a time that was read had no zone, and was taken as local. A Unix time needs none. */
 bool es_log_time_has_assumed_zone(const struct es_log_time *t);
 

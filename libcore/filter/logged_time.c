@@ -127,6 +127,14 @@ static bool recall_local_offset(struct es_time_scan *s, int64_t shown, struct es
     return true;
 }
 
+bool es_is_near_range(const struct es_offset_cache *offsets, uint64_t epoch_us) {
+    const uint64_t day_us = (uint64_t)DAY_SECONDS * SECOND;
+    const bool has_end = offsets->until_us > 0;
+
+    return epoch_us + day_us >= offsets->since_us &&
+           (!has_end || epoch_us <= day_us || epoch_us - day_us <= offsets->until_us);
+}
+
 /* The time is local whatever its abbreviation, which only decides between the two occurrences when the clocks go back. */
 static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_offset_cache *offsets) {
     const struct esdb_text word = s->zone;
@@ -138,7 +146,8 @@ static bool find_logged_offset(struct es_time_scan *s, int64_t shown, struct es_
         s->is_zone_declared ? es_zone_unconfirmed(word, s->offset) : es_zone_contradicting(word, s->offset);
 
     s->zone = word;
-    if (foreign && !es_time_find_local_offset(s, shown) && !offsets->foreign_zone)
+    if (foreign && !es_time_find_local_offset(s, shown) && !offsets->foreign_zone &&
+        es_is_near_range(offsets, (uint64_t)shown * SECOND))
         offsets->foreign_zone = foreign;
     return true;
 }
@@ -190,13 +199,14 @@ static bool settle_logged(struct es_time_scan *s, struct es_offset_cache *offset
         take_certain_zone(s);
     if (!s->has_offset && !offsets->has_local_time)
         offsets->has_local_time = true;
-    if (!s->has_offset && !offsets->foreign_zone &&
-        es_begins_with_other_place((struct esdb_text){s->at, (size_t)(s->end - s->at)}))
-        offsets->foreign_zone = "a named zone";
     if (!order || !es_time_count_days(s, order, &days) || days < 0)
         return false;
     int64_t shown_us = days * DAY_SECONDS * SECOND + s->clock_us;
 
+    if (!s->has_offset && !offsets->foreign_zone &&
+        es_begins_with_other_place((struct esdb_text){s->at, (size_t)(s->end - s->at)}) &&
+        es_is_near_range(offsets, (uint64_t)shown_us))
+        offsets->foreign_zone = "a named zone";
     if (!s->has_offset && !find_logged_offset(s, shown_us / SECOND, offsets))
         return false;
     if (offsets->repeat_us > 0 && !s->has_offset)

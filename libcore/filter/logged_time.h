@@ -23,6 +23,9 @@ struct es_offset_cache {
 /* Lets the cache note the times that are ambiguous for this range. */
 void es_offset_cache_watch_range(struct es_offset_cache *offsets, uint64_t since_us, uint64_t until_us);
 
+/* Returns whether a wrong zone or half of the day can matter: the time is within the range, or a day from it. */
+bool es_is_near_range(const struct es_offset_cache *offsets, uint64_t epoch_us);
+
 #define ES_LOGGED_TIME_REACH 100u /* the time must begin within so many bytes; a later one is part of the message */
 
 #define ES_LOGGED_TIME_BEGINNING (ES_LOGGED_TIME_REACH + 80u) /* has room for the longest time at the last place */

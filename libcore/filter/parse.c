@@ -17,6 +17,7 @@ struct es_parser {
     bool has_all; /* otherwise only the wanted fields */
     struct esdb_text wanted[ES_PLACES_MAX];
     size_t wanted_count;
+    _Atomic bool has_matched;
 };
 
 static int compile(struct es_parser *p, struct esdb_text text, struct esdb_error *err) {
@@ -109,7 +110,7 @@ static bool put_fields(const struct es_parser *p, const struct es_field_sink *s,
     return p->form == COMBINED ? es_put_combined_fields(s, line) : es_put_logfmt_fields(s, line);
 }
 
-int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_parsed *room) {
+int es_parse_event(struct es_parser *p, struct esdb_event *e, struct es_parsed *room) {
     struct es_buffer *b = &room->data;
     const struct es_field_sink sink = {b, p->has_all ? NULL : p->wanted, p->has_all ? 0 : p->wanted_count};
     struct esdb_text quoted = e->data;
@@ -128,6 +129,8 @@ int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_pa
     room->is_unmatched = !put_fields(p, &sink, quoted, room);
     if (room->is_unmatched)
         b->len = strlen("{");
+    else if (!p->has_matched) /* so that threads do not contend */
+        p->has_matched = true;
     if (es_field_is_wanted(&sink, FMT_TEXT("line"))) {
         es_buffer_add_text(b, FMT_TEXT("\"line\":"));
         es_buffer_add_text(b, quoted);
@@ -138,6 +141,14 @@ int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_pa
     if (!b->failed)
         es_parsed_show(es_buffer_text(b), e);
     return es_buffer_check(b);
+}
+
+bool es_parser_has_matched(const struct es_parser *p) {
+    return p->has_matched;
+}
+
+const char *es_parser_format_name(const struct es_parser *p) {
+    return p->form == COMBINED ? "combined" : p->form == LOGFMT ? "logfmt" : NULL;
 }
 
 void es_parsed_show(struct esdb_text data, struct esdb_event *e) {

@@ -33,7 +33,13 @@ void es_parser_serve_only(struct es_parser *p, const struct esdb_text *programs,
 
 /* Turns a stored event into the parsed one, whose data is in `room` until that is used again. Data that is not text stays
  * as it is, and does not match. Several threads may call this at once. 0, or -ENOMEM, which room->data also remembers. */
-int es_parse_event(const struct es_parser *p, struct esdb_event *e, struct es_parsed *room);
+int es_parse_event(struct es_parser *p, struct esdb_event *e, struct es_parsed *room);
+
+/* Returns whether es_parse_event() has matched any line. */
+bool es_parser_has_matched(const struct es_parser *p);
+
+/* Returns "combined" or "logfmt", or NULL for a pattern. */
+const char *es_parser_format_name(const struct es_parser *p);
 
 /* Gives a stored event the data that es_parse_event() has made of it. Empty data changes nothing. */
 void es_parsed_show(struct esdb_text data, struct esdb_event *e);

@@ -11,6 +11,8 @@
 #include "libcore/fold/fold.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/cursor.h"
+#include "libcore/query/format_check.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/selected_tombstones.h"
 #include "libcore/snapshot/snapshot.h"
@@ -183,6 +185,8 @@ static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
     int rc = esdb_cursor_resume(db, q, f->resumes ? &from : NULL, 0, &stored, err);
     if (rc < 0)
         return rc;
+    if (f->resumes)
+        es_format_check_include_earlier(&stored->filter);
     if (f->archive.source)
         rc = f->archive.open(&f->archive, q, stored, &merged, err);
     if (rc == 0)

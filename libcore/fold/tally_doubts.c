@@ -206,6 +206,7 @@ void es_tally_warn_of_doubts(const struct es_tally_doubts *d) {
     if (*d->text_order)
         es_failure(ES_WARN_TEXT_ORDER, "%s", d->text_order);
     if (d->lacks_clock)
-        es_warn(ES_WARN_GUESSED_TIME, "--log-time found a date without a time of day, which was counted as midnight; "
-                                      "give it a field that has both, or the whole line");
+        es_failure(ES_WARN_GUESSED_TIME,
+                   "--log-time found a date without a time of day, which was counted as midnight; "
+                   "give it a field that has both, or the whole line");
 }

@@ -16,6 +16,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_notice.h"
+#include "libcore/query/format_check.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/look_back.h"
 #include "libcore/query/one_event.h"
@@ -89,6 +90,8 @@ static int open_stored(struct esdb_cursor *c, const struct esdb_query *q, struct
         rc = es_filter_init(&c->filter, q, err);
     if (rc == 0)
         rc = es_look_back_attach(&c->filter, c->db, q->as_of, err);
+    if (rc == 0)
+        rc = es_format_check_attach(&c->filter, c->db, q, ES_JUDGES_STORED, err);
     es_select_init(&c->select, &c->filter);
     c->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     c->select.reports = q->flags & ES_REPORTS_SELECT;
@@ -654,6 +657,7 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     if (rc == ESDB_END) {
         if (c->was_at_end) /* the caller follows the log, perhaps without esdb_cursor_wait() */
             es_release_replaced(c->db);
+        es_format_check_conclude(&c->filter);
         es_filter_warn(&c->filter); /* a follower may never close the cursor */
         c->was_at_end = true;
     }

@@ -162,11 +162,11 @@ static void warn_of_stray_number(struct es_heir *heir) {
     if (b->stray_number == 0 || b->has_warned)
         return;
     b->has_warned = true;
-    es_warn_once(ES_WARN_GUESSED_TIME,
-                 "--log-time: the number that begins the line at position %" PRIu64
-                 " was read as a Unix time, although the lines around it have dates; "
-                 "to read only dates, give their order, as in --log-time 'YMD .data'",
-                 b->stray_number - 1);
+    es_failure_once(ES_WARN_GUESSED_TIME,
+                    "--log-time: the number that begins the line at position %" PRIu64
+                    " was read as a Unix time, although the lines around it have dates; "
+                    "to read only dates, give their order, as in --log-time 'YMD .data'",
+                    b->stray_number - 1);
 }
 
 /* ---- inheriting ---- */

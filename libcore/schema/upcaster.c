@@ -13,6 +13,7 @@
 #include "libcore/filter/mistakes.h"
 #include "libcore/filter/union.h"
 #include "libcore/query/erasure_notice.h"
+#include "libcore/query/format_check.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/look_back.h"
 #include "libcore/schema/schema.h"
@@ -161,6 +162,8 @@ int esdb_upcaster_open(esdb *db, const struct esdb_query *q, struct esdb_query *
     u->filter.is_silent = q->flags & ES_OMITS_SILENTLY;
     if (rc == 0)
         rc = es_look_back_attach(&u->filter, db, q->as_of, err);
+    if (rc == 0)
+        rc = es_format_check_attach(&u->filter, db, q, ES_JUDGES_OTHERS, err);
     if (rc == 0 && u->filter.asks_always)
         rc = es_select_start(&u->select, err);
     if (rc < 0) {
@@ -301,8 +304,10 @@ int esdb_upcaster_next(esdb_upcaster *u, esdb_event_source source, void *context
     }
     if (rc == ESDB_EINVALID || rc == ESDB_ESELECT)
         u->next_position = err->offset + 1;
-    if (rc == ESDB_END)
+    if (rc == ESDB_END) {
+        es_format_check_conclude(&u->filter);
         es_filter_warn(&u->filter);
+    }
     if (rc != 0)
         return rc;
     u->next_position = out->position + 1;

@@ -128,11 +128,13 @@ TRUNCATED='account: events before version 2 were truncated'
     answers 2 esdb-read a -t 'App\.Seat' --jq .position
 }
 
-@test "--log-time warns once of an abbreviation that contradicts TZ" {
+@test "--log-time fails on an abbreviation that contradicts TZ" {
     local pacific=PST8PDT,M3.2.0,M11.1.0 read=(esdb-read --log-time .data --jq '.epoch_us / 1e6')
     put a '"2024-11-03 01:30:00 PDT one"' '"2024-11-03 01:30:00 PST two"' '"Sun Nov  3 03:00:00 PST 2024 three"'
     put b '"2024-01-01 00:00:00 INFO PST"' '"2024-01-01 00:00:00 EST_5 up"' '"2024-01-01 00:00:00 +0000 PST"'
-    warns $'1730597400\n1730597400\n1730602800' 'times in P[DS]T were read as local time' env TZ=UTC "${read[@]}" a
+    TZ=UTC run -9 --separate-stderr "${read[@]}" a
+    assert_output $'1730597400\n1730597400\n1730602800'
+    assert_equal "$(grep -c 'times in P[DS]T were read as local time' <<<"$stderr")" 1
     answers $'1730622600\n1730626200\n1730631600' env TZ=$pacific "${read[@]}" a
     answers $'1704067200\n1704067200\n1704067200' env TZ=UTC "${read[@]}" b
 }

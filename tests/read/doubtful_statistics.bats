@@ -210,17 +210,23 @@ advice() { sed 's/.*add: //; s/ \[[a-z-]*\]$//; q' <<<"$stderr"; }
     fails text-order 'makes one number of each' go --parse logfmt --max .data.dur
 }
 
-@test "hours of a date without a time of day cause a warning, but its days do not" {
+# doubts_time TEXT ARGUMENT...
+doubts_time() {
+    run -9 --separate-stderr esdb-read "${@:2}"
+    assert_equal "$(grep -c "warning: .*$1.* \[guessed-time\]$" <<<"$stderr")" 1
+}
+
+@test "hours of a date without a time of day fail, but its days do not" {
     log app '2024-03-05 10:00:00 a' '2024-03-05 15:00:00 b'
-    warns guessed-time midnight app --parse '<date> <_>' --log-time .data.date --count-by hour
-    warns guessed-time midnight app --log-time .data --log-time-format %F --count-by 5min
+    doubts_time midnight app --parse '<date> <_>' --log-time .data.date --count-by hour
+    doubts_time midnight app --log-time .data --log-time-format %F --count-by 5min
     answers '{"day":"2024-03-05","count":2}' app --parse '<date> <_>' --log-time .data.date --count-by day
     answers '{"hour":"2024-03-05T10","count":1}' app --log-time .data --log-time-format '%F %T' --count-by hour --top 1
 }
 
-@test "a format that leaves out PM causes a warning, whose advice works" {
+@test "a format that leaves out PM fails, and the advice works" {
     log app '03/05/2024 01:00:00 AM a' '03/05/2024 01:00:00 PM b'
-    warns guessed-time 'add %p' app --log-time .data --log-time-format '%m/%d/%Y %T' --max time
+    doubts_time 'add %p' app --log-time .data --log-time-format '%m/%d/%Y %T' --max time
     answers '{"count":2,"max":"2024-03-05T13:00:00.000000+00:00"}' app --log-time .data --log-time-format '%m/%d/%Y %T %p' --max time
     log kernel '03/05/2024 01:00:00 PM: suspend'
     answers '{"count":1,"max":"2024-03-05T01:00:00.000000+00:00"}' kernel --log-time .data --log-time-format '%m/%d/%Y %T' --max time

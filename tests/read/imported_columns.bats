@@ -114,11 +114,11 @@ amounts() {
 
 @test "--log-time names the orders that fit the dates" {
     bank
-    says 0 "give it 'MDY data.Due Date' [missing-time]" esdb-read bank --log-time 'data.Due Date' --count-by month
-    says 0 "'DMY data.Due Date' or 'MDY data.Due Date' [" esdb-read bank --to 0 --log-time 'data.Due Date' --count-by month
+    says 9 "give it 'MDY data.Due Date' [unreadable-times]" esdb-read bank --log-time 'data.Due Date' --count-by month
+    says 9 "'DMY data.Due Date' or 'MDY data.Due Date' [" esdb-read bank --to 0 --log-time 'data.Due Date' --count-by month
     answers '{"month":"2024-03","count":2}' bank --log-time 'MDY data.Due Date' --count-by month
     answers '{"month":"2024-03","count":2}' bank --log-time 'data.Due Date' --log-time data.@timestamp --count-by month
-    run -0 esdb-read bank --log-time 'data.Payment Kind' --count-by month
+    run -9 esdb-read bank --log-time 'data.Payment Kind' --count-by month
     refute_output --partial order
 }
 
@@ -131,7 +131,7 @@ amounts() {
     says 9 "--to ${day}T" esdb-read bank --from $day --to $day --log-time data.@timestamp --until 2024-03-04 --strict
     answers 2 bank --from $day --to ${day}T23:59:59.999999 -c
     answers 0 bank --from 2024-03-06 --to 2024-03-06 -c
-    assert_silent esdb-read bank --from $day --to $day
+    says 9 "--to ${day}T" esdb-read bank --from $day --to $day
     hints "--to $day ends at 00:00" esdb-read bank --to $day
     hints '--to is before the first event' esdb-read bank --to 2020-01-01
 }

@@ -27,6 +27,13 @@ finds() {
     assert_equal "$(xargs <found)" "$1"
 }
 
+# doubts VERSIONS OPTION…: it finds them, but fails.
+doubts() {
+    local status=0
+    esdb-read "${@:2}" --jq .version >found 2>messages || status=$?
+    assert_equal "$status: $(xargs <found)" "9: $1"
+}
+
 # reads TIME LINE [OPTION…]
 reads() {
     local stream=log$((++streams))
@@ -176,7 +183,7 @@ formats() {
 
 @test "PM with a colon causes a warning, unless AM or a format shows what it means" {
     lines app '2024-03-05 10:30:00 PM: suspend entry'
-    finds '' app "${window[@]}"
+    doubts '' app "${window[@]}"
     assert_equal "$(grep -c '"PM:" after a time was read as the afternoon' messages)" 1
     finds 0 app "${window[@]}" --log-time-format '%F %T'
     assert_equal "$(<messages)" ''
@@ -186,7 +193,7 @@ formats() {
     finds 1 app "${window[@]}"
     assert_equal "$(<messages)" ''
     lines kernel '2024-03-05 10:30:00 pm: suspend entry'
-    finds 1 app kernel "${window[@]}"
+    doubts 1 app kernel "${window[@]}"
     assert_regex "$(<messages)" 'read as the afternoon'
     lines certain '2024-03-05 10:30:00 PM up' '2024-03-05 12:30:00 PM: up' '2024-03-05 14:30:00 PM: up'
     finds '' certain "${window[@]}"
@@ -199,27 +206,27 @@ formats() {
     for options in '' --reverse '--grep rows' '--grep columns' '--grep check' --count '--count-by hour' '--parse <word>'; do
         # shellcheck disable=SC2086 # several words
         run_split esdb-read app "${window[@]}" $options
-        assert_success
+        assert_failure 9
         assert_equal "$options: $(grep -c "$warning" <<<"$stderr")" "$options: 1"
     done
     finds '0 1 2 3 4' app --log-time 'YMD .data' --since 2024-03-05T10:00
     assert_equal "$(<messages)" ''
     lines app '2024-03-05 10:06:00 kept'
     esdb-scavenge -q --no-require-snapshot --keep 1 --archive app
-    finds '0 1 5' app "${window[@]}" --with-archive
+    doubts '0 1 5' app "${window[@]}" --with-archive
     assert_regex "$(<messages)" "$warning"
 }
 
 @test "such a number is also noticed before the first date, and at the end of a long trace" {
     lines early header '1709000000 rows' '2024-03-05 10:05:00 failed' '1709000001 rows'
     lines long '2024-03-05 10:05:00 failed' {1..150}th '1709000000 rows'
-    finds 2 early "${window[@]}"
+    doubts 2 early "${window[@]}"
     assert_regex "$(<messages)" 'position 1 was read as a Unix time'
-    finds '' long "${window[@]}" --grep rows
+    doubts '' long "${window[@]}" --grep rows
     assert_regex "$(<messages)" 'position 155 was read as a Unix time'
     new_store second
     lines first '1709000000 rows' '2024-03-05 10:05:00 failed'
-    finds 1 first "${window[@]}"
+    doubts 1 first "${window[@]}"
     assert_regex "$(<messages)" 'position 0 was read as a Unix time'
 }
 
@@ -360,7 +367,7 @@ dates_in_messages() {
     lines app '2024-03-05 10:05:00 failed' 'PoolError: closed at 09:00:00' '\tat connect'
     finds '0 1 2' app "${window[@]}" --log-time-format '%d.%m.%Y %T'
     assert_equal "$(grep -c 'matched none.*guessed-time' messages)" 1
-    finds '' app "${window[@]}" --log-time-format '%d.%m.%Y %T' --log-time-only
+    doubts '' app "${window[@]}" --log-time-format '%d.%m.%Y %T' --log-time-only
     assert_regex "$(<messages)" 'matched none.*first character'
     finds '0 1 2' app "${window[@]}" --strict
     local right=(app "${window[@]}" --log-time-format '%F %T' --strict)
@@ -371,7 +378,7 @@ dates_in_messages() {
 
 @test "lines that inherit a time although they show one cause a warning, and its advice works" {
     lines glog 'Log file created at: 2024/03/04 10:00:00' 'E0305 10:30:00.000001 71 main.cc:20] failed'
-    finds '' glog "${window[@]}" --grep failed
+    doubts '' glog "${window[@]}" --grep failed
     assert_regex "$(<messages)" 'position 1 got the time of an earlier line.*guessed-time'
     run -0 esdb-read glog --log-time .data --grep failed --log-time-format 'E%m%d %T' --fields time --strict
     assert_output --partial -- -03-05T10:30:00
@@ -383,7 +390,7 @@ dates_in_messages() {
 
 @test "a TZ that names no zone is given as the reason for missing times" {
     lines app '2024-03-05T10:05:00Z has a zone' '2024-03-05 10:05:00 has none'
-    TZ=Europe/Berln finds 0 app --log-time .data
+    TZ=Europe/Berln doubts 0 app --log-time .data
     assert_regex "$(<messages)" 'TZ names no known zone.*time-zone'
     TZ=Europe/Berln finds 0 app --log-time .data --to 0 --strict
 }
@@ -440,7 +447,7 @@ dates_in_messages() {
     lines table '1234567890,ann,2024-03-05 10:00:00'
     finds 0 table "${window[@]}" --strict
     lines broker '1709632800: up' '1709632801: expires 2025-01-01 00:00:00'
-    finds 0 broker "${window[@]}"
+    doubts 0 broker "${window[@]}"
     assert_regex "$(<messages)" 'some also have a date'
     finds '0 1' broker "${window[@]}" --log-time-format %s --log-time-only --strict
     finds '0 1' broker --parse '<time>: <_>' --log-time .data.time --until 2024-03-06 --strict

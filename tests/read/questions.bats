@@ -105,7 +105,7 @@ END
 |404 not found
 END
     jq -Rc '{event_type: "Line", epoch_us: 1710000000000000, data: split("|")[1]}' forms | esdb-append -q --preserve s
-    TZ=Europe/Paris run_split esdb-read s --log-time .data --fields time --output table
+    TZ=Europe/Paris run_split esdb-read s --log-time .data --fields time --output table --no-warn guessed-time
     assert_success
     assert_equal "$(cut -c -19 <<<"$output")" "$(grep -o '^[^|]\+' forms)"
     assert_line 2024-10-27T02:30:00.000000+02:00

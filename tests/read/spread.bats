@@ -89,7 +89,7 @@ with_data() {
 }
 
 @test "several spread fields without members have a header, and --parse warns once" {
-    printf '%s\n' 'a 1' other | esdb-append -q --lines -t T s
+    printf '%s\n' a=1 other | esdb-append -q --lines -t T s
     run -0 esdb-read s -t None --fields 'data[],metadata[]' --output csv
     assert_output data
     run_split esdb-read s --parse logfmt --fields 'data[]' --output csv

@@ -147,7 +147,7 @@ advises() {
     refute_output --partial warning
 }
 
-@test "a Unix time that is taken for a position gets a warning, and a number for no limit does not" {
+@test "a Unix time that is taken for a position fails, and a number for no limit does not" {
     esdb-append -q -t A --no-data timed
     run -9 esdb-read timed --count --to 1700000001
     assert_output --partial 'warning: --to: the store has no position 1700000001; for a time, use --until @1700000001'

@@ -10,6 +10,7 @@
 #include "libcore/index/time_search.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/erasure_watch.h"
+#include "libcore/query/format_check.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/look_back.h"
 
@@ -54,6 +55,8 @@ static int open_filters(esdb_archive_cursor *c, esdb *db, struct esdb_error *err
         rc = es_filter_init(&c->filter, &stored, err);
     if (rc == 0)
         rc = es_look_back_attach(&c->filter, NULL, UINT64_MAX, err);
+    if (rc == 0)
+        rc = es_format_check_attach(&c->filter, db, &stored, ES_JUDGES_OTHERS, err);
     es_select_init(&c->select, &c->filter);
     c->select.reports = c->q.flags & ES_REPORTS_SELECT;
     if (rc == 0 && c->filter.program.at && c->filter.asks_always)
@@ -132,9 +135,11 @@ int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_
     struct esdb_query shown = *q;
     shown.flags |= ESDB_AS_SHOWN | (stored->flags & ES_REPORTS_SELECT);
     int rc = open_cursor(a, &shown, true, out, err);
-    if (rc == 0)
-        (*out)->stored = stored;
-    return rc;
+    if (rc != 0)
+        return rc;
+    (*out)->stored = stored;
+    es_format_check_join(&(*out)->filter, &stored->filter);
+    return 0;
 }
 
 /* The store's cursor may outlive this one, so it knows of the archives only during the call. */
@@ -242,6 +247,8 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
         count_event(c, out->position);
     if (rc == 0 && c->stored)
         es_cursor_note_given(c->stored, out);
+    if (rc == ESDB_END && c->left > 0)
+        es_format_check_conclude(&c->filter);
     if (rc == ESDB_END && c->stored)
         rc = es_cursor_end_or_doubt(c->stored, err);
     return rc == ESDB_END && c->stored ? end_merge(c, err) : rc;
