@@ -7,6 +7,7 @@
 #include "cmd/select/archive_option.h"
 #include "cmd/select/excluded_day.h"
 #include "cmd/select/seen_option.h"
+#include "cmd/select/time_hints.h"
 #include "libcore/options/tools.h"
 
 static const struct cmd_tool tool = {
@@ -199,7 +200,8 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
         (status = cmd_select_as_of(db, &r.query)) != 0 || (status = cmd_seen_begin(db, &r.query)) != 0)
         return cmd_finish(status);
-    cmd_warn_of_excluded_day(db, &r.query);
+    cmd_warn_of_excluded_day(db, NULL, &r.query);
+    cmd_check_append_time(db, &r.query);
     if (r.with_archive) {
         struct esdb_error err = {0};
         const int rc = cmd_archive_open_for_reader(db, r.where, &r.archive, &err);

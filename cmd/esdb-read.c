@@ -518,7 +518,8 @@ int main(int argc, char **argv) {
     cmd_warn_of_constant_statistics();
     if ((status = cmd_stop_after_failure()) != 0)
         return cmd_finish(status);
-    cmd_warn_of_excluded_day(db, &q);
+    cmd_warn_of_excluded_day(db, NULL, &q);
+    cmd_check_append_time(db, &q);
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);

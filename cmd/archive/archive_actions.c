@@ -7,6 +7,7 @@
 #include "cmd/common/verify_output.h"
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/excluded_day.h"
 #include "cmd/select/time_hints.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_moved.h"
@@ -139,6 +140,7 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
     int status = cmd_select_as_of(db, &r->q);
     if (status != 0)
         return status;
+    cmd_warn_of_excluded_day(db, a, &r->q);
     struct esdb_query q = r->q;
     q.flags |= ESDB_ON_DEMAND;
     q.step_max = 1; /* to pause after each archive */

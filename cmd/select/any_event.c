@@ -29,3 +29,20 @@ bool cmd_selects_any_event(esdb *db, const struct esdb_query *q) {
     es_audience_swap(user);
     return rc == 0;
 }
+
+bool cmd_selects_any_archived_event(esdb_archive *a, const struct esdb_query *q) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    struct esdb_query on_demand = *q;
+    esdb_archive_cursor *c = NULL;
+    struct esdb_error err = {0};
+    struct esdb_event e;
+
+    on_demand.flags |= ESDB_ON_DEMAND;
+
+    const bool is_found =
+        esdb_archive_cursor_open(a, &on_demand, &c, &err) == 0 && esdb_archive_cursor_next(c, &e, &err) == 0;
+
+    esdb_archive_cursor_close(c);
+    es_audience_swap(user);
+    return is_found;
+}

@@ -7,4 +7,7 @@
 /* Returns whether the query selects an event, and gives no warnings. The tool has --with-archive, which applies. */
 bool cmd_selects_any_event(esdb *db, const struct esdb_query *q);
 
+/* The same for the archives alone. */
+bool cmd_selects_any_archived_event(esdb_archive *a, const struct esdb_query *q);
+
 #endif

@@ -8,7 +8,7 @@
 #include "cmd/select/query_options.h"
 #include "libcore/base/warning.h"
 
-void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
+void cmd_warn_of_excluded_day(esdb *db, esdb_archive *only_archives, const struct esdb_query *q) {
     uint64_t midnight_us;
     const char *option = cmd_option_selecting_only_midnight(&midnight_us);
 
@@ -27,7 +27,7 @@ void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q) {
         return;
     rest.limit = 1;
     cmd_change_times(&rest, option, midnight_us + 1, end_us);
-    if (cmd_selects_any_event(db, &rest))
+    if (only_archives ? cmd_selects_any_archived_event(only_archives, &rest) : cmd_selects_any_event(db, &rest))
         es_failure(
             ES_WARN_DOUBTFUL_ARGUMENT,
             "the range begins and ends at 00:00, so later events of that day are left out; %s%s%s%s includes them",

@@ -4,7 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* Warns a person, and --strict, if the query would select an event in the rest of that day. The tool has --with-archive. */
-void cmd_warn_of_excluded_day(esdb *db, const struct esdb_query *q);
+/* Gives a failure if the query would select an event in the rest of that day. The tool has --with-archive,
+ * or reads `only_archives`; NULL: it reads the store. */
+void cmd_warn_of_excluded_day(esdb *db, esdb_archive *only_archives, const struct esdb_query *q);
 
 #endif

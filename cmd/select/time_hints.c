@@ -6,20 +6,15 @@
 #include <sys/param.h>
 
 #include "cmd/options/parser.h"
-#include "cmd/process/served.h"
-#include "cmd/select/own_time.h"
 #include "cmd/select/query_options.h"
 #include "cmd/select/sample.h"
 #include "format/text/json_path.h"
 #include "libcore/base/advice.h"
-#include "libcore/base/shell_word.h"
 #include "libcore/base/warning.h"
-#include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/named_field.h"
 #include "libcore/fold/tally.h"
-#include "libcore/ops/reader_checks.h"
-
-#define BANNER_LINES_MAX 10
+#include "libcore/ops/own_time.h"
+#include "libcore/ops/range_before_store.h"
 
 /* How a command uses time. */
 struct use {
@@ -30,7 +25,7 @@ struct use {
     bool is_empty;
 };
 
-static struct cmd_own_time first;
+static struct es_own_time first;
 static const esdb_tally *tally;
 static bool has_first, is_done;
 
@@ -74,38 +69,15 @@ static bool reads_archives(void) {
 
 /* ---- the events ---- */
 
-/* A log may begin with an empty line or a banner. */
-static bool may_be_banner(const struct esdb_event *e, const struct cmd_own_time *own) {
-    return own->kind == CMD_NO_OWN_TIME && fmt_text_begins(e->data, "\"");
-}
-
 void cmd_note_first_event(const struct esdb_event *e) {
     if (!es_is_watched())
         return;
-    first = cmd_find_own_time(e);
-    has_first = !may_be_banner(e, &first);
+    first = es_find_own_time(e, cmd_was_given("parse"));
+    has_first = !es_may_be_banner(e, &first);
 }
 
-/* Examines the oldest event of the query, after at most so many lines of a banner, and gives no warnings. Returns ESDB_END if there is none. */
-static int sample(esdb *db, struct esdb_query q, unsigned banner_lines, struct cmd_own_time *out) {
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    esdb_cursor *cursor = NULL;
-    struct esdb_event e;
-
-    q.flags &= ~(unsigned)ESDB_REVERSE;
-    q.limit = banner_lines + 1;
-    q.step_max = CMD_SAMPLE_EVENTS;
-
-    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
-
-    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0) {
-        do
-            *out = cmd_find_own_time(&e);
-        while (may_be_banner(&e, out) && esdb_cursor_next(cursor, &e, NULL) == 0);
-    }
-    esdb_cursor_close(cursor);
-    es_audience_swap(user);
-    return rc;
+static int sample(esdb *db, struct esdb_query q, struct es_own_time *out) {
+    return es_first_own_time(db, q, ES_BANNER_LINES_MAX, cmd_was_given("parse"), out);
 }
 
 void cmd_note_tally(const esdb_tally *t) {
@@ -113,48 +85,39 @@ void cmd_note_tally(const esdb_tally *t) {
 }
 
 /* Returns whether a selected event was logged before the range, or in another period than that of its append. */
-static bool is_misplaced(const struct cmd_own_time *own, const struct esdb_query *q) {
+static bool is_misplaced(const struct es_own_time *own, const struct esdb_query *q) {
     return own->logged_us < q->since_us || (tally && es_tally_separates_times(tally, own->logged_us, own->appended_us));
 }
 
 /* Examines the first event after the range. Its time counts as earlier only if it is before the end of that range. */
-static struct cmd_own_time own_time_of_missed(esdb *db, const struct esdb_query *q, uint64_t end_us) {
-    struct cmd_own_time own = {0};
+static struct es_own_time own_time_of_missed(esdb *db, const struct esdb_query *q, uint64_t end_us) {
+    struct es_own_time own = {0};
     struct esdb_query later = *q;
 
     later.since_us = end_us;
     later.until_us = later.as_of = UINT64_MAX;
-    if (end_us == UINT64_MAX || sample(db, later, BANNER_LINES_MAX, &own) != 0)
+    if (end_us == UINT64_MAX || sample(db, later, &own) != 0)
         return own;
-    if (own.kind == CMD_OWN_TIME_IS_NEAR && own.is_date_alone) /* that does not show a prompt import */
-        own.kind = CMD_NO_OWN_TIME;
+    if (own.kind == ES_OWN_TIME_IS_NEAR && own.is_date_alone) /* that does not show a prompt import */
+        own.kind = ES_NO_OWN_TIME;
     else if (own.logged_us > end_us)
-        own.kind = own.kind == CMD_OWN_TIME_IS_RECENT ? CMD_OWN_TIME_IS_NEAR : CMD_NO_OWN_TIME;
+        own.kind = own.kind == ES_OWN_TIME_IS_RECENT ? ES_OWN_TIME_IS_NEAR : ES_NO_OWN_TIME;
     return own;
 }
 
 /* Examines the first event of the result, or else the one that the range has missed. A recent time that changes nothing counts
  * as a near one. */
-static struct cmd_own_time own_time_of_first(esdb *db, const struct esdb_query *q, const struct use *u) {
-    struct cmd_own_time own = first;
+static struct es_own_time own_time_of_first(esdb *db, const struct esdb_query *q, const struct use *u) {
+    struct es_own_time own = first;
 
-    if (!has_first && (u->is_empty || sample(db, *q, BANNER_LINES_MAX, &own) == ESDB_END))
+    if (!has_first && (u->is_empty || sample(db, *q, &own) == ESDB_END))
         return own_time_of_missed(db, q, u->end_us);
-    if (own.kind != CMD_OWN_TIME_IS_RECENT || is_misplaced(&own, q))
+    if (own.kind != ES_OWN_TIME_IS_RECENT || is_misplaced(&own, q))
         return own;
     own = own_time_of_missed(db, q, u->end_us);
-    if (own.kind == CMD_NO_OWN_TIME)
-        own.kind = CMD_OWN_TIME_IS_NEAR;
+    if (own.kind == ES_NO_OWN_TIME)
+        own.kind = ES_OWN_TIME_IS_NEAR;
     return own;
-}
-
-/* The day of the first event does not count, because a date alone means its midnight. */
-static bool is_before_first_event(esdb *db, const struct esdb_query *q, uint64_t epoch_us) {
-    const struct esdb_query readable = cmd_may_read_all() ? cmd_query_of_all() : cmd_query_of_streams(q);
-    struct cmd_own_time oldest;
-
-    return sample(db, readable, 0, &oldest) == 0 && epoch_us + CMD_DAY_US < oldest.appended_us &&
-           !es_has_removed_until(db, epoch_us + CMD_DAY_US);
 }
 
 struct raise_search {
@@ -184,17 +147,6 @@ static bool has_raised_times(esdb *db, const struct esdb_query *q, uint64_t leas
 
 /* ---- the hints ---- */
 
-/* Adds the option as it is typed into a shell, or as a parameter of a URL. */
-static void add_option(struct es_buffer *b, const char *path) {
-    if (!cmd_client_variable("ROUTE")) {
-        es_buffer_printf(b, "%s--log-time %s", b->len > 0 ? " " : "", ES_SHELL_WORD(path));
-        return;
-    }
-    es_buffer_printf(b, "%slog-time=", b->len > 0 ? "&" : "");
-    for (const char *at = path; *at; at++)
-        es_buffer_printf(b, es_is_name(*at) || *at == '.' ? "%c" : "%%%02X", (unsigned char)*at);
-}
-
 /* A log that is imported as it is written may be raised by moments, which matters only to a range with a fixed bound. */
 static bool has_misleading_raise(esdb *db, const struct esdb_query *q, const struct use *u) {
     for (const struct cmd_given *g = cmd_was_given("log-time") ? cmd_first("log-time") : NULL; g; g = cmd_next(g))
@@ -202,35 +154,36 @@ static bool has_misleading_raise(esdb *db, const struct esdb_query *q, const str
             return false;
     if (has_log_time(q))
         return u->is_empty && has_raised_times(db, q, 0);
-    return has_raised_times(db, q, u->bound ? 0 : CMD_DAY_US);
+    return has_raised_times(db, q, u->bound ? 0 : ES_DAY_US);
 }
 
 /* Events whose time was not raised have only .epoch_us. */
 static void hint_at_raised_times(const struct use *u) {
     struct es_buffer options = {0};
 
-    add_option(&options, ".metadata.original_epoch_us");
-    add_option(&options, ".epoch_us");
+    es_add_log_time_option(&options, ".metadata.original_epoch_us");
+    es_add_log_time_option(&options, ".epoch_us");
     es_hint("--raise-times has changed the time of some events; for their own time, %s %.*s",
             ES_ADVICE(cmd_was_given("log-time") ? "use" : u->remedy), (int)options.len, cmd_buffer_text(&options).at);
     es_buffer_release(&options);
 }
 
 static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct use *u) {
-    const struct cmd_own_time own = own_time_of_first(db, q, u);
-    const bool is_earlier = own.kind == CMD_OWN_TIME_IS_RECENT || own.kind == CMD_OWN_TIME_IS_OLD;
+    const struct es_own_time own = own_time_of_first(db, q, u);
+    const bool is_earlier = own.kind == ES_OWN_TIME_IS_RECENT || own.kind == ES_OWN_TIME_IS_OLD;
     struct es_buffer option = {0};
     const char *caveat = is_earlier && own.is_date_alone
                              ? "; the following path has only days, so each event would count as 00:00 of its day"
                              : "";
     char reason[120];
 
-    if (own.kind != CMD_OWN_TIME_IS_NEAR && u->bound && !reads_archives() &&
-        is_before_first_event(db, q, u->bound_us)) {
+    /* The day of the first event does not count, because a date alone means its midnight. */
+    if (own.kind != ES_OWN_TIME_IS_NEAR && u->bound && !reads_archives() &&
+        es_is_before_first_append(db, q, cmd_may_read_all(), u->bound_us + ES_DAY_US)) {
         snprintf(reason, sizeof reason, "%s is before the first event was appended", ES_ADVICE(u->bound));
     } else if (is_earlier) {
-        const bool is_old = own.kind == CMD_OWN_TIME_IS_OLD;
-        const uint64_t count = (own.appended_us - own.logged_us) / (is_old ? CMD_DAY_US : CMD_HOUR_US);
+        const bool is_old = own.kind == ES_OWN_TIME_IS_OLD;
+        const uint64_t count = (own.appended_us - own.logged_us) / (is_old ? ES_DAY_US : ES_HOUR_US);
 
         snprintf(reason, sizeof reason,
                  "times are those of the append, but one of the first events holds a time %" PRIu64 " %s%s earlier",
@@ -238,7 +191,7 @@ static void hint_at_log_time(esdb *db, const struct esdb_query *q, const struct 
     } else {
         return;
     }
-    add_option(&option, is_earlier ? own.path : ".data");
+    es_add_log_time_option(&option, is_earlier ? own.path : ".data");
     es_hint("%s%s; for the time in the log itself, %s %.*s%s", reason, caveat, ES_ADVICE(u->remedy), (int)option.len,
             cmd_buffer_text(&option).at, is_earlier ? "" : ", or a path such as .data.time");
     es_buffer_release(&option);
@@ -252,6 +205,16 @@ static void hint_once(esdb *db, const struct esdb_query *q, const struct use *u)
         hint_at_raised_times(u);
     else if (!has_log_time(q))
         hint_at_log_time(db, q, u);
+}
+
+void cmd_check_append_time(esdb *db, const struct esdb_query *q) {
+    const struct es_written_range range = {.since = cmd_was_given("since") ? cmd_text("since") : NULL,
+                                           .until = cmd_was_given("until") ? cmd_text("until") : NULL,
+                                           .is_parsed = cmd_was_given("parse"),
+                                           .may_read_all = cmd_may_read_all()};
+
+    if ((range.since || range.until) && !has_log_time(q) && cmd_may_read_selection())
+        is_done = es_check_append_time(db, q, range) != 0;
 }
 
 void cmd_hint_at_times(esdb *db, const struct esdb_query *q, bool is_empty) {

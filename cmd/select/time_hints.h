@@ -1,6 +1,6 @@
 /* time_hints.h: tells a person who selects or counts by time that the events have another time than that of their append.
  *
- * A command gives at most one of these hints. Unless a person is watching, the functions return at once. */
+ * A command gives at most one of these hints. Unless a person is watching, the functions for hints return at once. */
 #ifndef CMD_SELECT_TIME_HINTS_H
 #define CMD_SELECT_TIME_HINTS_H
 
@@ -11,6 +11,9 @@ void cmd_note_first_event(const struct esdb_event *e);
 
 /* Names the tally whose periods the events are counted by, if any. It must stay open until the hint has been given. */
 void cmd_note_tally(const esdb_tally *t);
+
+/* Call it before reading. The failure of range_before_store.h, which needs no person, takes the place of the hint. */
+void cmd_check_append_time(esdb *db, const struct esdb_query *q);
 
 /* For a tool with --log-time, once its result is known to be empty or not. */
 void cmd_hint_at_times(esdb *db, const struct esdb_query *q, bool is_empty);

@@ -5,9 +5,11 @@
 #include <sys/param.h>
 
 #include "libcore/base/pattern.h"
+#include "libcore/ops/range_before_store.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/ops/unix_time_position.h"
 #include "libcore/options/value.h"
+#include "serve/auth/access.h"
 #include "serve/rest/consistency.h"
 #include "serve/rest/seen.h"
 #include "serve/rest/stream_tag.h"
@@ -170,6 +172,12 @@ static void read_part(struct http_request *r) {
     sv_work(r, read_part);
 }
 
+static struct es_written_range written_range(const struct http_request *r) {
+    return (struct es_written_range){.since = sv_parameter(r, "since"),
+                                     .until = sv_parameter(r, "until"),
+                                     .may_read_all = sv_may_all(r, ESDB_STREAM_READ)};
+}
+
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
     const bool has_range = es_query_has_range(&g->query.q);
@@ -179,6 +187,8 @@ static void open_cursor(struct http_request *r) {
     if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
         return;
     if (!sv_warn_of_removals(r, &g->query.q))
+        return;
+    if (es_check_append_time(r->db, &g->query.q, written_range(r)) != 0)
         return;
     if (has_range)
         es_mention_removals_in_range(r->db, &g->query.q, (struct es_read_purpose){0});
@@ -212,8 +222,8 @@ static bool has_equal_bounds(const struct http_request *r, const char *lower, co
 
 /* Only the tool checks whether a range from a day to the same day leaves events out. */
 static bool may_exclude_day(const struct http_request *r) {
-    return r->audience.is_strict && (has_equal_bounds(r, "since", "until") || has_equal_bounds(r, "from", "to") ||
-                                     has_equal_bounds(r, "since", "to") || has_equal_bounds(r, "from", "until"));
+    return has_equal_bounds(r, "since", "until") || has_equal_bounds(r, "from", "to") ||
+           has_equal_bounds(r, "since", "to") || has_equal_bounds(r, "from", "until");
 }
 
 static void begin(struct http_request *r) {

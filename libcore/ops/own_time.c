@@ -1,19 +1,23 @@
 /* own_time.c: see own_time.h. */
-#include "cmd/select/own_time.h"
+#include "libcore/ops/own_time.h"
 
 #include <ctype.h>
 #include <stdio.h>
 
-#include "cmd/options/parser.h"
-#include "cmd/process/process.h"
 #include "format/text/json_path.h"
+#include "libcore/base/advice.h"
+#include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/logged_time.h"
+#include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/lexer.h"
 
 /* These bound the search in an event of any size. */
 #define MEMBERS_MAX 100
 #define DEPTH_MAX 3
+
+#define EXAMINED_MAX 20000 /* events, in search of the first one of a query */
 
 /* What logs call the time of an entry. Only letters are compared, in lower case, so "@timestamp" and "eventTime" are among them. */
 static const char *const time_names[] = {
@@ -34,11 +38,12 @@ struct candidate {
 
 struct choice {
     struct candidate best;
-    struct cmd_own_time found;
+    struct es_own_time found;
 };
 
 struct search {
     const struct esdb_event *e;
+    bool is_parsed;
     struct choice recent, old;
     bool has_near_time; /* within a day of the append */
     bool may_be_prompt; /* one of those has a time of day, and is not certainly an hour earlier */
@@ -79,14 +84,15 @@ static bool is_better(const struct candidate *a, const struct candidate *b) {
 }
 
 /* Completes the candidate by reading the value at the path as --log-time would. */
-static void read_time(const struct esdb_event *e, const char *path, struct candidate *c) {
+static void read_time(const struct search *s, const char *path, struct candidate *c) {
+    const struct esdb_event *e = s->e;
     const struct esdb_text text = fmt_text(path);
     struct es_buffer json = {0};
     struct es_log_time *t = NULL;
 
     es_log_time_put(&json, &text, 1, fmt_text(NULL), false, 0, UINT64_MAX);
-    if (es_log_time_open(cmd_buffer_text(&json), &t, NULL) == 0) {
-        if (cmd_was_given("parse"))
+    if (!json.failed && es_log_time_open(es_buffer_text(&json), &t, NULL) == 0) {
+        if (s->is_parsed)
             es_log_time_follow_line(t);
         if (es_logged_is_found(es_log_time_read(t, e, &c->logged_us)))
             c->form = es_log_time_is_date_alone(t, e) ? DATE : es_shows_clock(c->value) ? DATE_AND_CLOCK : NUMBER;
@@ -110,20 +116,20 @@ static void offer(struct choice *choice, const char *path, const struct candidat
 static void try_path(struct search *s, const char *path, struct candidate c) {
     const uint64_t appended_us = s->e->epoch_us;
 
-    read_time(s->e, path, &c);
-    if (c.form == NO_TIME || c.logged_us > appended_us + CMD_DAY_US)
+    read_time(s, path, &c);
+    if (c.form == NO_TIME || c.logged_us > appended_us + ES_DAY_US)
         return;
 
-    const uint64_t length_us = c.form == DATE ? CMD_DAY_US : 0;
+    const uint64_t length_us = c.form == DATE ? ES_DAY_US : 0;
 
-    if (c.logged_us + length_us + CMD_DAY_US < appended_us) {
+    if (c.logged_us + length_us + ES_DAY_US < appended_us) {
         offer(&s->old, path, &c);
         return;
     }
     s->has_near_time = true;
     if (c.form == DATE)
         return;
-    if (c.has_zone && c.logged_us + CMD_HOUR_US < appended_us)
+    if (c.has_zone && c.logged_us + ES_HOUR_US < appended_us)
         offer(&s->recent, path, &c);
     else
         s->may_be_prompt = true;
@@ -137,7 +143,7 @@ static struct esdb_text step_of(struct esdb_text key) {
 }
 
 static void try_members(struct search *s, const char *parent, struct esdb_text object, unsigned depth) {
-    char path[CMD_TIME_PATH_ROOM];
+    char path[ES_TIME_PATH_ROOM];
     struct esdb_text key, value;
     struct fmt_json_walk walk;
 
@@ -154,9 +160,9 @@ static void try_members(struct search *s, const char *parent, struct esdb_text o
     }
 }
 
-struct cmd_own_time cmd_find_own_time(const struct esdb_event *e) {
-    struct search s = {.e = e};
-    struct cmd_own_time own = {0};
+struct es_own_time es_find_own_time(const struct esdb_event *e, bool is_parsed) {
+    struct search s = {.e = e, .is_parsed = is_parsed};
+    struct es_own_time own = {0};
 
     /* A line of text needs no name, unless it is only a number. */
     try_path(&s, ".data", (struct candidate){.is_named = !is_number(e->data), .value = e->data});
@@ -164,14 +170,49 @@ struct cmd_own_time cmd_find_own_time(const struct esdb_event *e) {
         try_members(&s, ".data", e->data, 1);
     if (s.recent.best.form != NO_TIME && !s.may_be_prompt) {
         own = s.recent.found;
-        own.kind = CMD_OWN_TIME_IS_RECENT;
+        own.kind = ES_OWN_TIME_IS_RECENT;
     } else if (s.has_near_time) {
-        own.kind = CMD_OWN_TIME_IS_NEAR;
+        own.kind = ES_OWN_TIME_IS_NEAR;
         own.is_date_alone = !s.may_be_prompt;
     } else if (s.old.best.form != NO_TIME) {
         own = s.old.found;
-        own.kind = CMD_OWN_TIME_IS_OLD;
+        own.kind = ES_OWN_TIME_IS_OLD;
     }
     own.appended_us = e->epoch_us;
     return own;
+}
+
+bool es_may_be_banner(const struct esdb_event *e, const struct es_own_time *own) {
+    return own->kind == ES_NO_OWN_TIME && fmt_text_begins(e->data, "\"");
+}
+
+int es_first_own_time(esdb *db, struct esdb_query q, unsigned banner_lines, bool is_parsed, struct es_own_time *out) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+
+    q.flags &= ~(unsigned)ESDB_REVERSE;
+    q.limit = banner_lines + 1;
+    q.step_max = EXAMINED_MAX;
+
+    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
+
+    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0) {
+        do
+            *out = es_find_own_time(&e, is_parsed);
+        while (es_may_be_banner(&e, out) && esdb_cursor_next(cursor, &e, NULL) == 0);
+    }
+    esdb_cursor_close(cursor);
+    es_audience_swap(user);
+    return rc;
+}
+
+void es_add_log_time_option(struct es_buffer *b, const char *path) {
+    if (*ES_ADVICE("--log-time PATH") == '-') {
+        es_buffer_printf(b, "%s--log-time %s", b->len > 0 ? " " : "", ES_SHELL_WORD(path));
+        return;
+    }
+    es_buffer_printf(b, "%slog-time=", b->len > 0 ? "&" : "");
+    for (const char *at = path; *at; at++)
+        es_buffer_printf(b, es_is_name(*at) || *at == '.' ? "%c" : "%%%02X", (unsigned char)*at);
 }
