@@ -74,8 +74,8 @@ setup() {
     run -0 esdb-read app --explain --count-by .data.status
     assert_output --partial 'hint: the data of the first event is text'
     for bound in --since --until; do
-        run -0 esdb-read app --explain "$bound" 2020-03-06
-        assert_output --partial "hint: $bound is before the first event"
+        run -9 esdb-read app --explain "$bound" 2020-03-06
+        assert_output --partial "warning: $bound is before the first event"
         run -0 esdb-read app --explain "$bound" 2020-03-06 --log-time .data
         refute_output --partial hint:
     done

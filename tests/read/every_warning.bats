@@ -208,6 +208,21 @@ LONG_STATE='reduce=.%2B[$event]'
     python_read 'parse="n=<n>"'
 }
 
+@test "wrong-format: no line has the form" {
+    KIND=failure
+    given '"started"' '"stopped"'
+    tool_and_address esdb-read s --parse combined
+    both_answers 'parse=combined'
+    python_read 'parse="combined"'
+}
+
+@test "append-time: a day before the store began is asked of an imported log" {
+    KIND=failure
+    given '"2024-03-05 09:00:00 a"' '"2024-03-05 10:00:00 b"'
+    tool_and_address esdb-read s --since 2024-03-06
+    small_answer '/streams/s?since=2024-03-06'
+}
+
 # asks_for_times PATH
 asks_for_times() {
     tool_and_address esdb-read s --log-time "$1" --since 2020-01-01
@@ -220,12 +235,21 @@ asks_for_times() {
     asks_for_times .data.at
 }
 
+@test "unreadable-times: no field has a time" {
+    KIND=failure
+    given '{"at":"soon"}' '{"at":"later"}'
+    tool_and_address esdb-read s --log-time .data.at --since 2020-01-01
+    python_read "log_time='.data.at', since='2020-01-01'"
+}
+
 @test "guessed-time: PM may begin the message" {
+    KIND=failure
     given '"2024-03-05 09:00:00 started"' '"2024-03-05 10:00:00 PM: suspend"'
     asks_for_times .data
 }
 
 @test "time-zone: a line names another zone" {
+    KIND=failure
     given '"2024-03-05 09:00:00 EST a"' '"2024-03-05 10:00:00 EST b"'
     asks_for_times .data
 }
