@@ -40,7 +40,7 @@ extern "C" {
 #define ESDB_API
 #endif
 
-#define ESDB_VERSION "1.5.0"
+#define ESDB_VERSION "2.0.0"
 
 /* Result codes other than -errno. The tools map each of them to an exit status (esdb_exit_status). */
 enum esdb_code {

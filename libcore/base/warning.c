@@ -37,7 +37,6 @@ static const struct {
     [ES_WARN_GUESSED_TIME] = {"guessed-time", .doubts_result = true},
     [ES_WARN_TIME_ZONE] = {"time-zone", .doubts_result = true},
     [ES_WARN_TEXT_ORDER] = {"text-order", .doubts_result = true},
-    [ES_WARN_MERGED_KEYS] = {"merged-keys", .doubts_result = true},
     [ES_WARN_NO_VALUES] = {"no-values", .doubts_result = true},
     [ES_WARN_ROUNDED_NUMBER] = {"rounded-number", .doubts_result = true},
     [ES_WARN_INPUT_FORMAT] = {"input-format", .doubts_result = true},

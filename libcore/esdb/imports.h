@@ -103,7 +103,8 @@ struct esdb_import_result {
 /* Ends the import and waits until everything is durable. If the end of the input was not marked, complete events are
  * written, or none if `atomic` is set. *out (may be NULL) is always set. Returns 0 or the first failure. ESDB_EINVALID:
  * the message names line and byte of an invalid event; earlier events were written, unless `atomic` is set.
- * ESDB_EHISTORY: `resume` was used with another input. Other errors as for esdb_append(). */
+ * ESDB_EINCOMPLETE: to go on would be a guess, and nothing was written. ESDB_EHISTORY: `resume` was used with another input.
+ * Other errors as for esdb_append(). */
 ESDB_API int esdb_import_close(esdb_import *i, struct esdb_import_result *out, struct esdb_error *err);
 
 /* Derives an event id from an event of another source: `number` distinguishes several events derived from the one at

@@ -73,7 +73,7 @@ spec:
                     app.kubernetes.io/name: esdb
       containers:
         - name: raftd
-          image: localhost/esdb-full:1.5.0
+          image: localhost/esdb-full:2.0.0
           args: [raftd, -c, /etc/esdb/node.yaml, --expect, "esdb-0,esdb-1,esdb-2"]
           env:
             - {name: ESDB_STORE, value: /data/store}
@@ -109,7 +109,7 @@ spec:
             - {name: join, mountPath: /etc/esdb-join, readOnly: true}
         # Applies the retention policies and size limits, and removes erased data from this pod's volume.
         - name: scavenge
-          image: localhost/esdb-full:1.5.0
+          image: localhost/esdb-full:2.0.0
           args: [scavenge, --allow-kept, --every, 1h]
           env:
             - {name: ESDB_STORE, value: /data/store}

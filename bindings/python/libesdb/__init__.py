@@ -125,7 +125,7 @@ from ._readers import Reader, Subscription
 from ._store import Store
 from ._values import Aggregate, Event, NewEvent, Receipt, State
 
-__version__ = "1.5.0"
+__version__ = "2.0.0"
 __all__ = [
     "ANY",
     "EXISTS",

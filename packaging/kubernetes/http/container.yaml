@@ -4,7 +4,7 @@ spec:
     spec:
       containers:
         - name: httpd
-          image: localhost/esdb-full:1.5.0
+          image: localhost/esdb-full:2.0.0
           args: [httpd, --listen, "0.0.0.0:7480", --tls-cert, /etc/esdb-tls/tls.crt, --tls-key, /etc/esdb-tls/tls.key]
           env:
             - {name: ESDB_STORE, value: /data/store}

@@ -19,7 +19,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: raftd
-      image: localhost/esdb-full:1.5.0
+      image: localhost/esdb-full:2.0.0
       # The lost pods.
       args: [raftd, -c, /etc/esdb/node.yaml, --recover, --without, "esdb-1,esdb-2"]
       readinessProbe:

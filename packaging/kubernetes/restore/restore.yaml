@@ -41,7 +41,7 @@ spec:
       volumeMounts:
         - {name: backup, mountPath: /backup}
     - name: restore
-      image: localhost/esdb-full:1.5.0
+      image: localhost/esdb-full:2.0.0
       args: [backup, restore, /backup/store, /data/store]
       securityContext:
         allowPrivilegeEscalation: false
@@ -52,7 +52,7 @@ spec:
         - {name: data, mountPath: /data}
   containers:
     - name: raftd
-      image: localhost/esdb-full:1.5.0
+      image: localhost/esdb-full:2.0.0
       args: [raftd, -c, /etc/esdb/node.yaml, --bootstrap]
       readinessProbe:
         httpGet: {path: /health/ready, port: 7412}
