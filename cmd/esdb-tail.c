@@ -231,7 +231,7 @@ int main(int argc, char **argv) {
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
-    es_audience()->follows = cmd_has("strict") || cmd_tail_follows(&t);
+    es_audience()->follows = true;
     if (cmd_tail_follows(&t) &&
         !cmd_client_variable("MAY_MOVE")) /* such a client would rather begin at another address */
         cmd_wait_long();

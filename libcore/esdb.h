@@ -262,6 +262,10 @@ enum esdb_query_flags {
     ESDB_WITH_ERASURES = 2048,
 
     ESDB_ON_DEMAND = 4096, /* archives only: open each when the cursor reaches it; see esdb_archive_cursor_open() */
+
+    /* The reader acts on each event, and has no end at which to check its audience (esdb/warnings.h). An event that would cause
+     * a failure is then treated as one on which `select` fails, unless the audience accepts that failure or is strict. */
+    ESDB_FOLLOW = 8192,
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */

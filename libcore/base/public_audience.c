@@ -44,11 +44,25 @@ int esdb_audience_check(struct esdb_error *err) {
     return es_audience_check(es_audience(), err);
 }
 
-int esdb_warn(const char *name, const char *text, struct esdb_error *err) {
-    for (enum es_warning w = ES_WARN_UNNAMED + 1; w < ES_WARNINGS; w++)
-        if (fmt_text_is(fmt_text(name), es_warning_name(w))) {
-            es_warn(w, "%s", text);
+static int find_warning(const char *name, enum es_warning *w, struct esdb_error *err) {
+    for (*w = ES_WARN_UNNAMED + 1; *w < ES_WARNINGS; ++*w)
+        if (fmt_text_is(fmt_text(name), es_warning_name(*w)))
             return 0;
-        }
     return es_fail(err, ESDB_EUSAGE, "no warning is named '%s'", name);
+}
+
+int esdb_warn(const char *name, const char *text, struct esdb_error *err) {
+    enum es_warning w;
+    const int rc = find_warning(name, &w, err);
+    if (rc == 0)
+        es_warn(w, "%s", text);
+    return rc;
+}
+
+int esdb_warn_of_failure(const char *name, const char *text, struct esdb_error *err) {
+    enum es_warning w;
+    const int rc = find_warning(name, &w, err);
+    if (rc != 0 || es_failure(w, "%s", text) == 0)
+        return rc;
+    return es_audience_check(&(struct es_audience){.failed = ES_WARNING_BIT(w)}, err);
 }

@@ -258,7 +258,7 @@ static int open_filter(struct es_consumer *c, uint64_t position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
-    q.flags |= ES_OMITS_SILENTLY;
+    q.flags |= ESDB_FOLLOW | ES_OMITS_SILENTLY;
     q.from_position = q.to_position = position;
     rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &c->retries.filter, &c->err);
     esdb_selector_close(selector);

@@ -49,7 +49,8 @@ enum esdb_ignore_flags {
  *
  *   ESDB_EINCOMPLETE  retention has removed events of the selected streams, whatever their type or content, before the
  *                     reader reached them
- *   ESDB_ESELECT      `select` failed on the event at position err->offset, of err->stream_id, which is in *out
+ *   ESDB_ESELECT      `select` failed on the event at position err->offset, of err->stream_id, which is in *out;
+ *                     or the query has ESDB_FOLLOW, and that event is in doubt
  *   ESDB_EINVALID     that event cannot be upcast
  *   ESDB_ECORRUPT     a part of the log is damaged
  *

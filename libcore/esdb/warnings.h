@@ -1,7 +1,10 @@
 /* Warnings: who hears them, and which ones make a result unacceptable. Include esdb.h, not this file.
  *
  * A warning goes to the audience of the thread that has called the library, or else to the callback of esdb_on_notice().
- * Its text ends with its name in brackets, if it has one. esdb-warnings(7) lists the names. */
+ * Its text ends with its name in brackets, if it has one. esdb-warnings(7) lists the names.
+ *
+ * A warning is a note, or a failure: evidence that the result is wrong. A read returns its events in both cases, so give it an
+ * audience, and call esdb_audience_check() before you trust them. Followers need none: see ESDB_FOLLOW, which consumers imply. */
 #ifndef ESDB_WARNINGS_H
 #define ESDB_WARNINGS_H
 
@@ -25,6 +28,9 @@ ESDB_API int esdb_audience_check(struct esdb_error *err);
 
 /* Gives a warning as the library does, for bindings to other languages. ESDB_EUSAGE: no warning has this name. */
 ESDB_API int esdb_warn(const char *name, const char *text, struct esdb_error *err);
+
+/* The same for a failure. ESDB_EINCOMPLETE, as from esdb_audience_check(): the audience does not accept it. */
+ESDB_API int esdb_warn_of_failure(const char *name, const char *text, struct esdb_error *err);
 
 enum esdb_lack {
     ESDB_LACK_REMOVED, /* retention or a truncation has removed events that would be visible otherwise */

@@ -160,6 +160,7 @@ int es_filter_init(struct es_filter *f, const struct esdb_query *q, struct esdb_
     if (rc == 0 && q->select.at)
         rc = compile_select(f, q->select, err);
     f->selects_by_time = es_names_field(q->select, "logged_us");
+    f->follows = q->flags & ESDB_FOLLOW;
     f->any = esdb_query_has_filter(q);
     if (rc < 0) {
         es_filter_release(f);
@@ -378,11 +379,46 @@ static enum es_verdict settle(const struct es_filter *f, enum es_verdict ahead, 
     return verdict;
 }
 
-static bool must_warn_at_once(const struct es_filter *f) {
-    if (!f->log_time && f->unmatched.count == 0 && !f->mixed_types.is_found)
+/* Returns true the first time for each warning. */
+static bool is_new(struct es_filter *f, enum es_warning w) {
+    const uint64_t before = f->warned;
+    f->warned |= ES_WARNING_BIT(w);
+    return f->warned != before;
+}
+
+static void warn_of_doubts(void *filter) {
+    struct es_filter *f = filter;
+    if (f->mixed_types.is_found && is_new(f, ES_WARN_TEXT_ORDER))
+        es_mixed_types_warn(&f->mixed_types);
+    if (f->log_time)
+        es_log_time_warn(f->log_time);
+    if (f->heir)
+        f->heir->warn(f->heir);
+}
+
+/* Sets f->doubt if the event that was just judged has raised one, which the next event may then raise again. */
+static bool catch_doubt(struct es_filter *f) {
+    if (f->mixed_types.is_found && es_is_accepted(ES_WARN_TEXT_ORDER))
+        f->mixed_types.is_found = false;
+    if (!f->mixed_types.is_found && !(f->log_time && es_log_time_has_doubted_event(f->log_time)))
         return false;
-    const struct es_audience *a = es_audience();
-    return a->is_strict && a->follows;
+    const bool is_caught = es_catch_failure(warn_of_doubts, f, f->doubt);
+    f->mixed_types.is_found = false;
+    f->warned &= ~ES_WARNING_BIT(ES_WARN_TEXT_ORDER);
+    if (f->log_time)
+        es_log_time_forget_event(f->log_time);
+    return is_caught;
+}
+
+/* Gives the warnings that cannot wait, since the reader may act on the event. Returns whether it fails instead. */
+static bool warn_at_once(struct es_filter *f) {
+    if (es_doubts_fail_events(f->follows))
+        return catch_doubt(f);
+    if (es_audience()->is_strict && es_audience()->follows)
+        es_filter_warn(f);
+    else if (f->mixed_types.is_found && !f->is_silent && is_new(f, ES_WARN_TEXT_ORDER))
+        es_mixed_types_warn(&f->mixed_types);
+    return false;
 }
 
 enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, const struct esdb_event *e) {
@@ -391,9 +427,11 @@ enum es_verdict es_filter_confirm(struct es_filter *f, enum es_verdict ahead, co
         es_event_count_add(&f->untimed, (struct es_event_count){1, e->position});
         es_log_time_note_untimed(f->log_time, e);
     }
-    if (must_warn_at_once(f)) {
+    f->doubt[0] = '\0';
+    if (f->log_time || f->unmatched.count > 0 || f->mixed_types.is_found) {
         const uint64_t logged_us = es_logged_us(e); /* looking into a doubt may read other events */
-        es_filter_warn(f);
+        if (warn_at_once(f))
+            verdict = ES_VERDICT_ASK;
         es_logged_us_note(e, logged_us);
     }
     return verdict == ES_VERDICT_UNTIMED ? ES_VERDICT_NO : verdict;
@@ -423,13 +461,6 @@ void es_filter_count_unmatched(struct es_filter *f, const struct esdb_event *e) 
     es_event_count_add(&f->unmatched, (struct es_event_count){1, e->position});
 }
 
-/* Returns true the first time for each warning. */
-static bool is_new(struct es_filter *f, enum es_warning w) {
-    const uint64_t before = f->warned;
-    f->warned |= ES_WARNING_BIT(w);
-    return f->warned != before;
-}
-
 static void warn_of_events(struct es_filter *f, enum es_warning w, struct es_event_count *events) {
     if (events->count == 0 || !is_new(f, w))
         return;
@@ -442,12 +473,10 @@ void es_filter_warn(struct es_filter *f) {
         return;
     warn_of_events(f, ES_WARN_UNPARSED_LINES, &f->unmatched);
     warn_of_events(f, ES_WARN_MISSING_TIME, &f->untimed);
-    if (f->mixed_types.is_found && is_new(f, ES_WARN_TEXT_ORDER))
-        es_mixed_types_warn(&f->mixed_types);
-    if (f->log_time)
-        es_log_time_warn(f->log_time);
-    if (f->heir)
-        f->heir->warn(f->heir);
+    if (es_doubts_fail_events(f->follows)) /* what is left is about no single event, and must not stop a follower */
+        es_catch_failure(warn_of_doubts, f, NULL);
+    else
+        warn_of_doubts(f);
 }
 
 /* ---- keys ---- */

@@ -6,6 +6,7 @@
 #include "libcore/base/pattern.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
+#include "libcore/filter/event_doubt.h"
 #include "libcore/filter/logged_time.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/parse.h"
@@ -59,6 +60,8 @@ struct es_filter {
     struct es_heir *heir;                     /* owned; NULL: no time is inherited */
     struct es_format_check *format_check;     /* in `memory`; NULL: none (query/format_check.h) */
     bool selects_by_time;                     /* --select names .logged_us */
+    bool follows;                             /* ESDB_FOLLOW */
+    char doubt[ES_DOUBT_ROOM]; /* with ES_VERDICT_ASK: why the last event fails, without asking jq; or "" */
     bool all_tags, invert;
     bool any; /* false: all events pass */
 };

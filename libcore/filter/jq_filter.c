@@ -20,6 +20,7 @@ void es_select_release(struct es_select *s) {
 static void set_program(struct es_select *s) {
     const struct es_filter *f = s->filter;
     s->queue.program = f->rest;
+    s->queue.follows = f->follows;
     s->queue.options = (struct es_jq_options){.timeout_ms = f->timeout_ms, .timeout_option = "--select-timeout"};
     if (f->searches) {
         s->queue.options.searches = f->program;
@@ -32,12 +33,15 @@ int es_select_start(struct es_select *s, struct esdb_error *err) {
     return es_jq_queue_start(&s->queue, err);
 }
 
+/* The note is the event, its logged time, and its doubt if it has one. */
 static int add(struct es_select *s, const struct esdb_event *e, bool ask, struct esdb_error *err) {
     struct es_jq_queue *q = &s->queue;
     uint64_t logged_us = es_logged_us(e);
     es_event_save(e, &q->open.notes);
     es_buffer_add(&q->open.notes, &logged_us, sizeof logged_us);
-    if (ask && s->filter->searches && es_filter_judge_found(s->filter, e) != ES_VERDICT_ASK)
+    if (ask && s->filter->doubt[0])
+        es_buffer_add_string(&q->open.notes, s->filter->doubt);
+    else if (ask && s->filter->searches && es_filter_judge_found(s->filter, e) != ES_VERDICT_ASK)
         es_jq_search_put(&q->open.lines, e); /* it passes the rest, or nobody would ask */
     else if (ask)
         es_jq_queue_put_event(q, e);
@@ -75,7 +79,7 @@ static int report(const struct esdb_event *e, struct esdb_text failure, struct e
     if (err && err->code == 0) {
         es_fail_stream(err, ESDB_ESELECT, e->stream_id, FAILURE " at position %llu%s%.*s",
                        (unsigned long long)e->position, failure.len ? ": " : "",
-                       failure.len < 255 ? (int)failure.len : 255, failure.len ? failure.at : "");
+                       failure.len < ES_DOUBT_ROOM ? (int)failure.len : ES_DOUBT_ROOM, failure.len ? failure.at : "");
         err->offset = e->position;
     }
     return ESDB_ESELECT;
@@ -86,15 +90,17 @@ static int take(struct es_select *s, struct esdb_event *out, struct esdb_error *
     struct es_jq_reply r;
     int rc;
     while ((rc = es_jq_queue_next(&s->queue, &r, err)) == 0) {
-        bool failed = r.verdict == ES_JQ_FAILED, passes = true;
-        if (r.was_asked)
-            passes = failed ? s->reports : es_filter_decide(s->filter, r.verdict == ES_JQ_YES);
-        if (passes) {
-            uint64_t logged_us;
-            memcpy(&logged_us, es_event_restore(r.note.at, out), sizeof logged_us);
-            es_logged_us_note(out, logged_us);
-            return failed ? report(out, r.failure, err) : 0;
-        }
+        uint64_t logged_us;
+        if (r.was_asked && r.verdict != ES_JQ_FAILED && !es_filter_decide(s->filter, r.verdict == ES_JQ_YES))
+            continue;
+        const char *after_event = es_event_restore(r.note.at, out), *doubt = after_event + sizeof logged_us;
+        if (doubt < r.note.at + r.note.len)
+            es_jq_queue_fail(&s->queue, &r, (struct esdb_text){doubt, (size_t)(r.note.at + r.note.len - doubt)});
+        if (r.verdict == ES_JQ_FAILED && !s->reports)
+            continue;
+        memcpy(&logged_us, after_event, sizeof logged_us);
+        es_logged_us_note(out, logged_us);
+        return r.verdict == ES_JQ_FAILED ? report(out, r.failure, err) : 0;
     }
     return rc;
 }

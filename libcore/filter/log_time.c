@@ -561,3 +561,15 @@ void es_log_time_warn(struct es_log_time *t) {
                         "--log-time: lines begin with a Unix time, but some also have a date, which was read instead; "
                         "cut the time out with --parse, or read seconds with --log-time-format %%s --log-time-only");
 }
+
+bool es_log_time_has_doubted_event(const struct es_log_time *t) {
+    return t->offsets.foreign_zone || t->offsets.lacks_local_zone || t->offsets.has_ambiguous_time ||
+           t->format_has_left_pm;
+}
+
+void es_log_time_forget_event(struct es_log_time *t) {
+    t->offsets.foreign_zone = NULL;
+    t->offsets.lacks_local_zone = t->offsets.has_ambiguous_time = t->format_has_left_pm = false;
+    t->has_warned[FOREIGN_ZONE] = t->has_warned[UNKNOWN_ZONE] = false;
+    t->has_warned[AMBIGUOUS_TIME] = t->has_warned[UNREAD_PM] = false;
+}

@@ -62,6 +62,11 @@ void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e)
 /* Warns of each doubt about the times so far, once. It costs next to nothing if there is no new one. */
 void es_log_time_warn(struct es_log_time *t);
 
+/* For a follower, which reads the times in one thread. The first returns whether a time was doubtful in itself, whatever the
+ * other lines say. After the second, the next such time is warned of again. */
+bool es_log_time_has_doubted_event(const struct es_log_time *t);
+void es_log_time_forget_event(struct es_log_time *t);
+
 /* Returns the time that the filter has just found or inherited for the event, or else that of the append. `t` may be NULL. */
 uint64_t es_log_time_or_epoch(struct es_log_time *t, const struct esdb_event *e);
 

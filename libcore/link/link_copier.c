@@ -1,4 +1,5 @@
 #include "libcore/link/link_copier.h"
+#include "libcore/filter/filter.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -28,6 +29,7 @@ struct es_link_copier {
     struct es_link_watch *watch;
     esdb_cursor *cursor;   /* owned */
     struct es_jq_queue jq; /* each batch ends with an entry without a line, at the position of the cursor after it */
+    struct es_filter condition; /* --select, only for its doubts, since jq decides */
     struct es_buffer program, scratch;
     struct esdb_error bad; /* code != 0: reading pauses at a report of the cursor, at position `offset` */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
@@ -204,13 +206,26 @@ static int receive(struct es_link_copier *c, struct esdb_error *err) {
 
 /* ---- reading ---- */
 
-/* An event that cannot be upcast ends the batch, since it must be recorded after those before it. So do events that
- * retention has removed. */
+static int check_condition(struct es_link_copier *c, const struct esdb_event *e) {
+    if (!c->condition.select)
+        return 0;
+    es_filter_confirm(&c->condition, ES_VERDICT_IF_SELECT, e);
+    if (!c->condition.doubt[0])
+        return 0;
+    es_fail(&c->bad, ESDB_ESELECT, "--select: %s", c->condition.doubt);
+    c->bad.offset = e->position;
+    return ESDB_ESELECT;
+}
+
+/* An event that cannot be upcast or is in doubt ends the batch, since it must be recorded after those before it. So do events
+ * that retention has removed. */
 static int next_event(struct es_link_copier *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = esdb_cursor_next(c->cursor, out, &c->bad);
+    if (rc == 0)
+        rc = check_condition(c, out);
     if (rc == ESDB_EINCOMPLETE)
         c->bad.offset = esdb_cursor_position(c->cursor);
-    if (rc == ESDB_EINVALID || rc == ESDB_EINCOMPLETE)
+    if (rc == ESDB_EINVALID || rc == ESDB_ESELECT || rc == ESDB_EINCOMPLETE)
         return ESDB_END;
     es_pass_on(err, rc, &c->bad);
     c->bad.code = 0;
@@ -231,7 +246,7 @@ static int skip_removed(struct es_link_copier *c, struct esdb_error *err) {
     return 0;
 }
 
-/* Likewise an event that cannot be upcast. It may have been hidden meanwhile. */
+/* Likewise an event that cannot be upcast, or is in doubt. It may have been hidden meanwhile. */
 static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
     struct es_buffer note = {0};
     struct esdb_query q;
@@ -350,7 +365,10 @@ int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node
     c->next.node = node;
     c->next.lease_ms = lease_ms;
     c->next.events_per_second = 0;
-    int rc = esdb_batch_open(&c->frame) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : read_again(c, err);
+    const struct esdb_query condition = {.flags = ESDB_FOLLOW, .select = esdb_selector_query(l->selector)->select};
+    int rc = es_filter_init(&c->condition, &condition, err);
+    if (rc == 0)
+        rc = esdb_batch_open(&c->frame) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : read_again(c, err);
     if (rc == 0)
         rc = save(c, err);
     if (rc < 0) {
@@ -372,6 +390,7 @@ void es_link_copier_close(struct es_link_copier *c) {
     if (!c)
         return;
     es_jq_queue_release(&c->jq);
+    es_filter_release(&c->condition);
     es_buffer_release(&c->program);
     es_buffer_release(&c->scratch);
     esdb_batch_close(c->frame);

@@ -175,7 +175,7 @@ static void conclude_times(struct es_filter *f, uint64_t position) {
 
 void es_format_check_conclude(struct es_filter *f) {
     struct es_format_check *c = f->format_check;
-    if (!c || c->is_concluded || f->is_silent || es_audience()->follows)
+    if (!c || c->is_concluded || f->is_silent || f->follows || es_audience()->follows)
         return;
     c->is_concluded = true;
     c->unmatched = f->unmatched;

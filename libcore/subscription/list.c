@@ -129,7 +129,7 @@ static int count_with(struct counted *c, const struct esdb_query *q, uint64_t ma
     esdb_cursor *cursor;
     struct esdb_event e;
     struct esdb_query counting = *q;
-    counting.flags |= ES_OMITS_SILENTLY;
+    counting.flags |= ESDB_FOLLOW | ES_OMITS_SILENTLY;
     int rc = esdb_cursor_resume(db, &counting, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;

@@ -7,6 +7,7 @@
 #include "format/text/compare.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/event_doubt.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/libjq/jq_wire.h"
@@ -90,6 +91,7 @@ void es_jq_queue_release(struct es_jq_queue *q) {
                               .options = q->options,
                               .retry = q->retry,
                               .takes_events = q->takes_events,
+                              .follows = q->follows,
                               .ignores_rounding = q->ignores_rounding};
 }
 
@@ -276,6 +278,34 @@ static void count_failure(struct es_jq_queue *q, const struct es_jq_reply *r) {
     snprintf(q->failures.text, sizeof q->failures.text, "%.*s", (int)r->failure.len, r->failure.at);
 }
 
+void es_jq_queue_fail(struct es_jq_queue *q, struct es_jq_reply *r, struct esdb_text why) {
+    r->verdict = ES_JQ_FAILED;
+    r->failure = why;
+    r->output.len = r->output_count = 0;
+    count_failure(q, r);
+}
+
+struct answer {
+    struct es_jq_queue *queue;
+    struct esdb_text line;
+    const struct es_jq_reply *reply;
+};
+
+static void warn_of_answer(void *answer) {
+    const struct answer *a = answer;
+    warn_of_rounding(a->queue, a->line, a->reply);
+}
+
+static void check_rounding(struct es_jq_queue *q, struct esdb_text line, struct es_jq_reply *r) {
+    static_assert(sizeof q->crash >= ES_DOUBT_ROOM, "it also holds a doubt");
+    if (!es_doubts_fail_events(q->follows)) {
+        warn_of_rounding(q, line, r);
+    } else if (r->verdict != ES_JQ_FAILED && es_catch_failure(warn_of_answer, &(struct answer){q, line, r}, q->crash)) {
+        q->ignores_rounding = false;
+        es_jq_queue_fail(q, r, fmt_text(q->crash));
+    }
+}
+
 static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_jq_receive(q->jq, &q->results, &why);
@@ -349,7 +379,7 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
     if (rc == 0 && out->verdict == ES_JQ_FAILED)
         count_failure(q, out);
     if (rc == 0 && out->was_asked && q->takes_events && !q->ignores_rounding)
-        warn_of_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
+        check_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
     return rc;
 }
 

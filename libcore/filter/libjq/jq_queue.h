@@ -32,12 +32,13 @@ struct es_jq_entries {
     size_t whole_size;        /* transforming: of the events before they were pruned */
 };
 
-/* Zero-initialized, except for the first four members, whose texts are borrowed: jq is started again after a crash. */
+/* Zero-initialized, except for the first five members, whose texts are borrowed: jq is started again after a crash. */
 struct es_jq_queue {
     struct esdb_text program;
     struct es_jq_options options;
     enum es_jq_retry retry;
     bool takes_events; /* all lines come from es_jq_queue_put_event() */
+    bool follows;      /* as in event_doubt.h */
 
     struct es_jq_entries open;        /* the batch being filled */
     uint64_t asked;                   /* lines that were sent */
@@ -52,7 +53,7 @@ struct es_jq_queue {
     uint32_t result;              /* the next of these */
     bool is_one_by_one;           /* none of the sent batches is in jq: each line goes there when it is its turn */
     struct es_buffer copy;        /* of lines that may be needed again, for jq */
-    char crash[512];              /* the reason of the last one */
+    char crash[512];              /* the reason of the last one, or the last doubt */
     bool ignores_rounding;        /* set after the first large number, or by a caller that sees to them itself */
     int failed;                   /* the first error */
 };
@@ -115,5 +116,8 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err);
 
 /* Returns the next answer of the oldest batch. ESDB_END: that batch is finished. The queue must not be empty. */
 int es_jq_queue_next(struct es_jq_queue *q, struct es_jq_reply *out, struct esdb_error *err);
+
+/* Turns the last answer into a failure, and counts it. `why` is borrowed. */
+void es_jq_queue_fail(struct es_jq_queue *q, struct es_jq_reply *r, struct esdb_text why);
 
 #endif
