@@ -158,10 +158,21 @@ static int take_options(struct sql_cursor *c, struct esdb_error *err) {
     return rc;
 }
 
-/* Ends a call of the library: gives the thread its previous audience back, and fails if a strict one has heard a doubt. */
+/* The library names the option of the tools. */
+static int check_audience(struct esdb_error *err) {
+    const int rc = esdb_audience_check(err);
+    char *option = rc != 0 ? strstr(err->text, "--no-warn ") : NULL;
+    if (option) {
+        memmove(option, option + 2, strlen(option + 2) + 1);
+        memcpy(option, NO_WARN, strlen(NO_WARN));
+    }
+    return rc;
+}
+
+/* Ends a call of the library: gives the thread its previous audience back, and fails if its own refuses what it has heard. */
 static int conclude(struct sql_cursor *c, struct esdb_audience *previous, int rc) {
-    if (rc >= 0 && c->options.is_strict)
-        rc = esdb_audience_check(&c->err);
+    if (rc >= 0)
+        rc = check_audience(&c->err);
     esdb_audience_swap(previous);
     return report(c, rc);
 }
