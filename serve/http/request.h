@@ -20,8 +20,9 @@
  * One view. Every r->db of a request is of the same directory, which was at the store's path after the request had arrived.
  * If another one takes its place between two steps, the request ends with 503, unless it is pinned or r->has_bookmark.
  *
- * Warnings. During a step, the request is the audience of es_warn(). The client gets the warnings that precede the headers. If the
- * request is strict, a step that brings a doubt is its last, and the answer is a problem, unless sv_append() was carried out before.
+ * Warnings. During a step, the request is the audience of es_warn(). The client gets the warnings that precede the headers. A step
+ * that brings a failure is its last, and the answer is a problem. If the request is strict, a note that doubts the result does the
+ * same, unless sv_append() was carried out before.
  *
  * ../README.md has an example. */
 #ifndef SV_HTTP_REQUEST_H

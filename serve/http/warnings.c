@@ -1,4 +1,4 @@
-/* warnings.c: a request hears the warnings of its own steps, and a strict one ends with the step that brings a doubt. See
+/* warnings.c: a request hears the warnings of its own steps, and ends with the step that brings a failure. See
  * request.h. */
 #include "serve/http/server.h"
 

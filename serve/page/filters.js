@@ -7,7 +7,7 @@ import {TIME_EXAMPLE, isRelative, parseTime, shortText, utcText} from './times.j
 const FILTERS = {
   search: ['Search in the data', 'text, or .data.n > 9'], stream: ['Stream', 'order-*'], category: ['Category'],
   type: ['Type', 'Order*'], where: ['Metadata', 'key=value'], since: ['From', '-7d, or a time'], before: ['Before', TIME_EXAMPLE],
-  'log-time': ['Log time', '.data.time'], value: ['Value'],
+  'log-time': ['Log time', '.data.time'], value: ['Value'], 'no-warn': ['Accepted warnings'],
 };
 const SEARCH_MAX = 500; // characters; the request contains them up to three times
 

@@ -5,7 +5,7 @@ import {faultOfNames, valueTest} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'archives', 'columns', 'by'];
+const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'archives', 'columns', 'by', 'no-warn'];
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
 // Returns the parameters that select events and members of their data, without those that say which page of them is shown.
@@ -37,7 +37,8 @@ const pathsIn = list => (list.match(/(?:"[^"]*"|[^,])+/g) ?? []).map(path => pat
 //
 // The tests skip events on which the user's condition fails, and the scope accepts that events were removed. warnings.js asks about
 // both, once for the whole selection; `unguardedSelect` is for that.
-export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, archives, columns, by}) {
+export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, archives, columns, by,
+  'no-warn': accepted}) {
   const fault = faultOfNames(columns) || faultOfNames(by, 1);
   if (fault) throw new Error(fault);
   const [begin, end] = [since, before].map(text => text ? timeOf(text) : undefined);
@@ -50,7 +51,7 @@ export function selectionOf({name, search, stream, category, type, where, since,
   const paths = pathsIn(logTime), logged = paths.length > 0 && {'log-time': paths, ...timeRange(begin ?? 0, end)};
   return {
     scope: {stream: name || stream || readableStreams(), literal: name && true, ...!logged && timeRange(begin, end),
-      'with-archive': archives && true, 'no-warn': 'removed-events'},
+      'with-archive': archives && true, 'no-warn': ['removed-events', accepted].filter(Boolean).join()},
     tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search), ...logged},
     unguardedSelect: condition && selectWith(condition),
   };

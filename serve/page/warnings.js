@@ -8,7 +8,8 @@ const LABEL = /^(hint|warning): /;
 const REMOVED = /( \([^()]*\))? \[removed-events\]$/; // with its advice, which names options
 const LOG_TIME_ADVICE = /(?<=; for [\w ]+, )[\w ]+ (log-time=[^\s,]+)/; // see cmd/select/time_hints.c
 const TYPE_ADVICE = /(?<=; to select by type, )use type=.*$/; // see cmd/select/misspelt.c
-const INVALID_INPUT = 8; // an exit status
+const FAILURE_ADVICE = /add no-warn=([a-z,-]+)$/; // see libcore/base/warning.c
+const INVALID_INPUT = 8, INCOMPLETE = 9; // exit statuses
 
 let list, rows, addressWith, hasArchives;
 
@@ -31,7 +32,7 @@ function inWordsOfPage(text) {
 
 // A selection is read in parts, which repeat a message with other numbers and examples. The first one stays, until one is
 // about the whole.
-export function showMessage(line, {isOfWhole = false} = {}) {
+export function showMessage(line, {isOfWhole = false, accepting} = {}) {
   const label = line.match(LABEL)?.[1], isRemoval = REMOVED.test(line);
   const key = [REMOVED, LOG_TIME_ADVICE].find(kind => kind.test(line)) ?? line.replace(/\b\d+( events?)?|"[^"]*"/g, '');
   if (!label || rows.has(key) && !isOfWhole) return;
@@ -39,7 +40,8 @@ export function showMessage(line, {isOfWhole = false} = {}) {
   fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '),
     inWordsOfPage(line.replace(LABEL, '').replace(REMOVED, '. ')),
     isRemoval && /with-archive(?!=WHERE)/.test(line) && addressWith && !hasArchives &&
-      el('a', {href: addressWith({archives: true})}, 'Include archives'));
+      el('a', {href: addressWith({archives: true})}, 'Include archives'),
+    accepting && [' ', el('a', {href: accepting}, 'Show the events even so')]);
 }
 
 reports.addEventListener('messages', ({detail: {text, parameters}}) => {
@@ -60,6 +62,14 @@ async function ask(query, signal) {
 // The time is given as `from`, since the server takes an early `since` for a slip, and cannot know that the user wrote -7d.
 const askingForHints = ({since, ...query}) => ({...query, [query['log-time'] ? 'since' : 'from']: since, hints: true});
 
+// Shows the failures for which the server has refused an answer, with a link that accepts them.
+function offerToAccept(problem, scope) {
+  const failures = problem?.exit_status === INCOMPLETE && problem.message.match(FAILURE_ADVICE)?.[1];
+  if (!failures) return;
+  const accepting = addressWith({'no-warn': `${scope['no-warn']},${failures}`});
+  for (const line of problem.message.split('\n')) showMessage(line, {isOfWhole: true, accepting});
+}
+
 // Asks what is doubtful about a selection, and about counting it by time, as the chart does. addressOf() returns the address of
 // the view with further filters.
 //
@@ -71,6 +81,8 @@ export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifet
   run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'hour', 'no-warn': null}, signal));
   return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
     const problem = await ask({...query, count: true}, signal);
+    const mayHideFailure = problem?.exit_status === INVALID_INPUT && /^warning: /m.test(problem.message);
+    offerToAccept(mayHideFailure ? await ask({...scope, ...tests, count: true}, signal) : problem, scope);
     if (problem?.exit_status !== INVALID_INPUT || !problem.output) return; // without a count, the condition has not run at all
     const reasons = problem.message.split('\n').filter(line => !LABEL.test(line)).map(line => line.replace(/^-*select: /, ''));
     showMessage(`warning: events that the condition cannot test are left out: ${reasons.join('; ')}`);

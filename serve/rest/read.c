@@ -32,6 +32,7 @@ struct reading {
     struct http_query query;
     uint64_t end_version;     /* of one intact stream: nothing follows the event before it; 0: unknown */
     struct esdb_error damage; /* the first, or a failure to upcast; reported after the events that could be read */
+    bool has_tag;
 };
 
 /* ---- parameters ---- */
@@ -109,7 +110,7 @@ bool sv_check_streams(struct http_request *r, const struct esdb_query *q) {
 
 /* ---- reading ---- */
 
-/* Sets the headers that describe the stream, and limits the query to that version. False: the answer is complete. */
+/* Sets the headers that describe the stream, and limits the query to that version. False: the answer is a problem. */
 static bool describe(struct http_request *r, struct reading *g) {
     struct esdb_query *q = &g->query.q;
     struct esdb_stream_info info;
@@ -120,13 +121,8 @@ static bool describe(struct http_request *r, struct reading *g) {
     if (q->to_version > info.last_version)
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
-    if (!sv_tag_stream(r, &info))
-        return false;
-    bool is_complete = r->status == 304 || (r->is_head && !r->audience.is_strict);
-
-    if (is_complete)
-        sv_stream(r); /* the length is not 0, but unknown */
-    return !is_complete;
+    g->has_tag = true;
+    return sv_tag_stream(r, &info);
 }
 
 void sv_release_reader(struct http_request *r) {
@@ -190,6 +186,10 @@ static void open_cursor(struct http_request *r) {
         return;
     if (es_check_append_time(r->db, &g->query.q, written_range(r)) != 0)
         return;
+    if (g->has_tag && (r->status == 304 || (r->is_head && !r->audience.is_strict))) {
+        sv_stream(r); /* the length is not 0, but unknown */
+        return;
+    }
     if (has_range)
         es_mention_removals_in_range(r->db, &g->query.q, (struct es_read_purpose){0});
     if (!sv_open_cursor(r, &g->query.q, NULL, 0))
@@ -226,6 +226,16 @@ static bool may_exclude_day(const struct http_request *r) {
            has_equal_bounds(r, "since", "to") || has_equal_bounds(r, "from", "until");
 }
 
+/* Likewise whether a comma in a type was meant to separate two. */
+static bool may_join_types(const struct http_request *r) {
+    const char *type;
+
+    for (size_t at = 0; (type = sv_next_parameter(r, "type", &at)) != NULL;)
+        if (strchr(type, ','))
+            return true;
+    return false;
+}
+
 static void begin(struct http_request *r) {
     if (!sv_offer_events(r))
         return;
@@ -238,7 +248,7 @@ static void begin(struct http_request *r) {
             sv_invalid(r, "%s requires follow, or Accept: " HTTP_EVENT_STREAM, p->name);
             return;
         }
-    if (sv_tool_parameter(r, false) || may_exclude_day(r))
+    if (sv_tool_parameter(r, false) || may_exclude_day(r) || may_join_types(r))
         sv_read_by_tool(r);
     else
         read_here(r);

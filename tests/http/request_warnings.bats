@@ -99,11 +99,14 @@ log() {
     assert_equal "$(header Cache-Control)" no-store
 }
 
-@test "a strict HEAD reads the events" {
+@test "HEAD and a conditional read fail for a mistake as a plain read does" {
     log 'took 5'
     start_server
     expect 200 HEAD '/streams/web?strict'
-    expect 409 HEAD '/streams/web?strict&from=1700000000'
+    for mistake in from=1700000000 type=Line,Line; do
+        expect 409 HEAD "/streams/web?$mistake"
+    done
+    expect 409 GET '/streams/web?from=1700000000' -H 'If-None-Match: *'
 }
 
 @test "/openapi.json lists both parameters, and the tools of the routes take them" {

@@ -83,15 +83,17 @@ small_answer() {
 
 # A warning that comes after the headers is not sent, and must not appear among the events.
 large_answer() {
-    for mode in accepted default; do
+    local refusing=strict passing=(accepted default)
+    [ "$KIND" = note ] || refusing=default passing=(accepted)
+    for mode in "${passing[@]}"; do
         fetch "$mode" "$1"
         assert_equal "$status $output" '0 200'
         assert [ "$(wc -c <body)" -gt $((128 << 10)) ]
         refute grep -q -F "[$NAME]" body
         [ "$mode" = default ] || judge "$mode" 0 "$(cat headers)"
     done
-    fetch strict "$1"
-    judge strict "$(tail -n 1 body | jq 'if .exit_status == 9 then 1 else 0 end')" "$(tail -n 1 body | jq .detail)"
+    fetch $refusing "$1"
+    judge $refusing "$(tail -n 1 body | jq 'if .exit_status == 9 then 1 else 0 end')" "$(tail -n 1 body | jq .detail)"
 }
 
 # both_answers PARAMETERS: of a read.

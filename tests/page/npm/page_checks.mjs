@@ -492,7 +492,7 @@ test('the messages for everybody, for strict jobs and for people all reach the p
   const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/streams');
   const audiences = {
     everybody: [[{search: '.data.ms = 5'}, /^Warning: .*write ==.*$/], [{search: '.ms > 9'}, /^Warning: .*write \.data\.ms.*$/],
-      [{search: '.data.status >= 500'}, /^Warning: .*\[text-order\]$/]],
+      [{search: '.data.status >= 500'}, /^Warning: .*\[text-order\] Show the events even so$/]],
     strict: [[{stream: 'web-*', since: '-7d'}, /^Warning: web-old: retention has removed [^(\n]*\. $/]],
     person: [[{search: '.data.size < 9'}, /^Hint: \.data\.size is missing.*$/], [{where: 'name=é'}, /^Hint: .*only at the metadata.*é/]],
   };
@@ -659,7 +659,9 @@ test('a condition that fails on some events lists, counts and saves the others, 
   const store = newStore('mixed', Array.from({length: 300}, (_, i) =>
     i % 2 ? event('log', 'Line', {data: 'started'}) : event('order-1', 'Placed', {data: {total: '150', note: 'x'.repeat(3000)}})));
   const page = await open(t, eventsAt((await serve(t, ['-S', store])).url, {search: '.data.total > 100'}));
-  await page.shows(WARNINGS, /^Warning: .*\[text-order\]\nWarning: events .* are left out: .*failed on 150 events \(first at position 1:.*$/);
+  await page.shows(WARNINGS, /^Warning: .*\[text-order\] Show the events even so\nWarning: events/);
+  await page.activate('.warnings a');
+  await page.shows(WARNINGS, /^Warning: events .* are left out: .*failed on 150 events \(first at position 1:.*$/);
   await page.shows('#problem:not([hidden]), .total', ['150 events']);
   await page.shows(POSITIONS, /^298\n296\n/);
   await page.shoot('failed-condition');
