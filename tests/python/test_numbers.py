@@ -4,7 +4,7 @@ import random
 import subprocess
 
 import pytest
-from libesdb import NewEvent, Store
+from libesdb import Incomplete, NewEvent, Store
 
 
 def store_with(path, number):
@@ -14,7 +14,7 @@ def store_with(path, number):
     return Store(path)
 
 
-@pytest.mark.parametrize('number', ['1.000000000000000001', '99999999999999.99', '1e999', '-1E-999'])
+@pytest.mark.parametrize('number', ['1.000000000000000001', '99999999999999.99', '-1E-999'])
 def test_each_call_warns_once(tmp_path, caplog, number):
     with store_with(tmp_path / 's', number) as store:
         for read in lambda: list(store.read('a')), lambda: store.load('a')[0], lambda: store.load_aggregate('a').events:
@@ -30,6 +30,13 @@ def test_floats_cause_no_warning(tmp_path, caplog):
         store.append('a', NewEvent('T', floats))
         assert list(store.read('a'))[2].data == store.load('a')[0][2].data == floats
     assert caplog.text == ''
+
+
+@pytest.mark.parametrize('number', ['9007199254740993.0', '1e999'])
+def test_a_large_number_is_not_rounded(tmp_path, number):
+    with store_with(tmp_path / 's', number) as store:
+        for read in lambda: list(store.read('a')), lambda: store.load('a'), lambda: store.load_aggregate('a'):
+            pytest.raises(Incomplete, read).match('rounded-number')
 
 
 @pytest.mark.parametrize('summands, warnings', [((0.1 + 0.2, 1000.0), 0), ((99999999999999, 0.99), 1)])

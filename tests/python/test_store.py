@@ -276,7 +276,7 @@ def test_arguments_of_jq_programs(store, caplog):
         Query(args={'a': 1})
     with raises(libesdb.UsageError, match='choose another name'):
         store.fold('s', reduce='$state', args={'state': 'CA'})
-    store.read(Query(select='.event_id == env.ID')).close()
+    raises(libesdb.Incomplete, store.read, Query(select='.event_id == env.ID'))
     assert 'env.ID is null' in caplog.text
 
 

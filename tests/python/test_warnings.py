@@ -4,14 +4,13 @@ import subprocess
 import threading
 
 import pytest
-from libesdb import Closed, Incomplete, NewEvent, Query, Store, UsageError
+from libesdb import Closed, Incomplete, Invalid, NewEvent, Query, Store, UsageError
 from pytest import raises
 
 TIMED = {'log_time': '.data.time', 'since': '2024-01-01'}
 DOUBTS = [
     ('missing-time', lambda store: list(store.read(Query('web', **TIMED)))),
     ('unparsed-lines', lambda store: list(store.read(Query('text', parse='took <ms>')))),
-    ('doubtful-argument', lambda store: list(store.read(Query('web', select='env.A == null')))),
     ('removed-events', lambda store: store.load('old')),
     ('removed-events', lambda store: store.seen('old')),
     ('removed-events', lambda store: store.read('old', from_version=1).close()),
@@ -19,6 +18,16 @@ DOUBTS = [
     ('saved-state', lambda store: store.fold('web', save_every=1)),
     ('rounded-number', lambda store: store.load('long')),
     ('rounded-number', lambda store: next(store.follow('long'))),
+]
+FAILURES = [
+    ('text-order', lambda store: next(store.read(Query('web', select='.data.time > 1')))),
+    ('text-order', lambda store: store.fold(Query('web', select='.data.time > 1'))),
+    ('doubtful-argument', lambda store: list(store.read(Query('web', select='env.A == null')))),
+    ('doubtful-argument', lambda store: store.follow(Query('web', select='.ms == 1')).close()),
+    ('doubtful-argument', lambda store: store.subscribe('worker', Query('web', select='.ms == 1')).close()),
+    ('rounded-number', lambda store: store.load('large')),
+    ('rounded-number', lambda store: next(store.read('large'))),
+    ('idempotency', lambda store: store.append('new', NewEvent('T'), idempotent=True)),
 ]
 
 
@@ -30,6 +39,8 @@ def path(esdb_store):
     esdb_store.append('old', *[NewEvent('T')] * 3)
     subprocess.run(['esdb-append', '-q', '-S', esdb_store.path, 'long'], check=True,
                    input=b'{"event_type":"T","data":0.12345678901234567890123}\n')
+    subprocess.run(['esdb-append', '-q', '-S', esdb_store.path, '-t', 'T', 'large'], check=True,
+                   input=b'{"data":9007199254740993.5}\n{"data":"-"}\n{"data":1e999}\n{"data":"7"}\n{"data":1}\n')
     subprocess.check_call(['esdb-scavenge', '-q', '-S', esdb_store.path, '--keep', '1', '--no-require-snapshot', 'old'])
     return esdb_store.path
 
@@ -57,6 +68,44 @@ def test_a_doubt_is_refused_logged_or_accepted(path, caplog, monkeypatch, name, 
     with Store(path, strict=True) as store:
         ask(store)
     assert names(caplog) == []
+
+
+@pytest.mark.parametrize('name, ask', FAILURES)
+def test_a_failure_is_refused_unless_it_is_accepted(path, name, ask):
+    with Store(path) as store:
+        end = store.end_position()
+        with raises(Incomplete, match=f'add no_warn="{name}"'):
+            ask(store)
+        assert store.end_position() == end
+    with Store(path, no_warn=name) as store:
+        ask(store)
+
+
+def test_a_follower_goes_on_after_each_event_that_is_in_doubt(path):
+    query = Query('large', select='.data > 0')
+    with Store(path) as store:
+        follower = store.follow(query)
+        for name in ['rounded-number', 'text-order'] * 2:
+            with raises(Invalid, match=f'no_warn="{name}"'):
+                next(follower)
+        assert next(follower).version == 4
+        assert [event.version for event in store.subscribe('worker', query, once=True)] == [4]
+    with Store(path, no_warn='rounded-number,text-order') as store:
+        assert len(list(store.subscribe('other', query, once=True))) == 5
+
+
+def test_a_follower_reports_each_line_whose_zone_is_in_doubt(esdb_store):
+    lines = ['no time', *(f'2024-03-05 10:00:00{zone} up' for zone in (' IST', 'Z', ' IST', 'Z'))]
+    esdb_store.append('log', *(NewEvent('T', line) for line in lines))
+    follower = esdb_store.follow(Query('log', log_time='.data', since='2024-01-01'))
+    for version in 2, 4:
+        raises(Invalid, next, follower).match('no_warn="time-zone"')
+        assert next(follower).version == version
+
+
+def test_an_address_is_refused():
+    with raises(UsageError, match='takes the directory of a store, and no address'):
+        Store('http://127.0.0.1:1')
 
 
 def test_an_unknown_name_is_refused(esdb_store):

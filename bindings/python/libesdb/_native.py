@@ -56,6 +56,7 @@ ALL_TAGS = 64
 UPCAST = 256
 WITH_ERASURES = 2048
 ON_DEMAND = 4096
+FOLLOW = 8192
 
 # Two kinds of fold, and a flag
 FOLD_TAGGED = 0
@@ -365,6 +366,7 @@ exit_status = function("exit_status", c_int, c_int)
 on_notice = function("on_notice", None, Tell, c_void_p)
 audience_init = function("audience_init", c_int, P(Audience), c_char_p, c_bool, Tell, c_void_p, P(Error))
 audience_swap = function("audience_swap", c_void_p, c_void_p, is_instant=True)
+warn_of_failure = function("warn_of_failure", c_int, c_char_p, c_char_p, P(Error))
 audience_check = function("audience_check", c_int, P(Error), is_instant=True)
 warn = function("warn", c_int, c_char_p, c_char_p, P(Error))
 

@@ -5,9 +5,10 @@ import math
 import sys
 from typing import Any
 
-from ._warnings import warn
+from ._warnings import fail, warn
 
 _EXACT_LENGTH = sys.float_info.dig + 1  # so many digits survive, and the point
+_LARGE = 2**53  # from here on, a float may not even have the whole part right
 
 
 class Rounded(Exception):
@@ -49,9 +50,21 @@ def warn_of_rounding(place: object) -> None:
     warn("rounded-number", f"{place}: a number was rounded, because a float cannot hold it")
 
 
+def find_rounded_large_number(text: str) -> str | None:
+    """Describes the first number of 2**53 or more that a float does not keep."""
+    numbers: list[str] = []
+    json.loads(text, parse_float=numbers.append)
+    for number in numbers:
+        if abs(float(number)) >= _LARGE and not _is_written_as(float(number), number):
+            return f"a float cannot hold the number {number:.60}"
+    return None
+
+
 def parse_json(text: str, place: object, *, has_sums: bool = False) -> Any:
     try:
         return _parse_sums(text) if has_sums else exact_decoder.decode(text)
     except Rounded:
+        if doubt := find_rounded_large_number(text):
+            fail("rounded-number", f"{place}: {doubt}")
         warn_of_rounding(place)
     return json.loads(text)

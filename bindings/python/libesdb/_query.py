@@ -13,10 +13,10 @@ from typing import Any
 from uuid import UUID
 
 from . import _native as c
-from ._errors import UsageError, call, split_warning
+from ._errors import Incomplete, UsageError, call, split_warning
 from ._handles import Finalized
 from ._values import encode_program, json_text
-from ._warnings import Audience, warn
+from ._warnings import Audience, fail, refuse_doubts, warn
 
 Names = str | Iterable[str] | None
 Ids = str | UUID | Iterable[str | UUID] | None
@@ -121,7 +121,7 @@ class Query:
         times = _move_times(q, log_time, log_time_format, log_time_only)
         special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
-        q.select, self._warnings = _bind(select, args)
+        q.select, self._warnings, self._has_failed = _bind(select, args)
         if select_timeout is not None:
             q.select_timeout_ms = c.milliseconds(select_timeout, least=1, most=c.INT_MAX)
         if invert and not c.query_has_filter(q):
@@ -182,12 +182,17 @@ def _names(argument: str, names: Ids) -> tuple[Any, int]:
     return array, count
 
 
-def _bind(select: str | None, args: Mapping[str, Any] | None) -> tuple[Any, list[bytes]]:
-    """Also returns the warnings. They wait for a Store to use the query, since that decides what becomes of them."""
+def _bind(select: str | None, args: Mapping[str, Any] | None) -> tuple[Any, list[bytes], bool]:
+    """Also returns the warnings, and whether they are failures. They wait for a Store to use the query, since that decides what becomes of them."""
     if select is None:
-        return encode_program(None, args), []
+        return encode_program(None, args), [], False
     audience = Audience(logs=False)
-    return audience.run(encode_program, (select, args)), audience.texts
+    program = audience.run(encode_program, (select, args))
+    try:
+        audience.run(refuse_doubts)
+    except Incomplete:
+        return program, audience.texts, True
+    return program, audience.texts, False
 
 
 def _range(first: int | None, last: int | None) -> tuple[int, int]:
@@ -279,7 +284,7 @@ def _refuse_empty_union(query: Query) -> None:
 
 def _copy_for_use(query: Query) -> Any:
     for text in query._warnings:
-        warn(*split_warning(text))
+        (fail if query._has_failed else warn)(*split_warning(text))
     copy = c.Query.from_buffer_copy(query._native)
     copy.owner = query  # keeps what it points to alive
     return copy

@@ -144,6 +144,7 @@ class BookmarkedSubscription(Reader):
         self._archive = c_void_p()
         self._stored = c_void_p()
         self._merged = c_void_p()
+        options.query.contents.flags |= c.FOLLOW
         super().__init__(handle, audience, options.query.contents, None, not options.once, timeout)
 
     @property

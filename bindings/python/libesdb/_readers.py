@@ -31,9 +31,9 @@ from typing import Any, Self, TypeVar
 from . import _native as c
 from ._errors import Closed, Corrupt, Error, Incomplete, Invalid, NotFound, Timeout, UsageError, ask, call, check
 from ._handles import Finalized, Handle, in_sources
-from ._numbers import Rounded, exact_decoder, warn_of_rounding
+from ._numbers import Rounded, exact_decoder, find_rounded_large_number, warn_of_rounding
 from ._values import Event, decode_event
-from ._warnings import Audience, refuse_doubts, warn
+from ._warnings import Audience, fail, refuse_doubts, warn
 
 T = TypeVar("T")
 
@@ -84,6 +84,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
     changed between two requests."""
 
     _handle: Handle | None = None  # None: it was given back
+    _is_follower = True  # a doubt about one event fails only that event
 
     def __init__(self, handle: Handle, audience: Audience, timeout: float | None) -> None:
         self.timeout = timeout
@@ -106,6 +107,8 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
             in_sources[self._key] = handle
             self._deadline()  # a wrong timeout is reported here rather than in the loop
             self._use(self._open)
+            if not audience.is_strict and audience.may_refuse:  # for a mistake in the query
+                self._use(refuse_doubts)
         except BaseException:
             self.close()
             raise
@@ -160,12 +163,17 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
                 self._lock.release()
 
     def _parse(self, text: str) -> Any:
+        try:
+            return exact_decoder.raw_decode(text)[0]  # faster than decode(), which looks for white space around it
+        except Rounded:
+            place = f"position {self._event.position}"
+        if (doubt := find_rounded_large_number(text)) and not self._audience.accepts("rounded-number"):
+            if self._is_follower and not self._audience.is_strict:
+                return Invalid(f'{place}: in doubt (no_warn="rounded-number" accepts it): {doubt}')
+            fail("rounded-number", f"{place}: {doubt}")
         if not self._has_warned_of_rounding:
-            try:
-                return exact_decoder.raw_decode(text)[0]  # faster than decode(), which looks for white space around it
-            except Rounded:
-                warn_of_rounding(f"position {self._event.position}, and perhaps later events")
-                self._has_warned_of_rounding = True
+            warn_of_rounding(f"{place}, and perhaps later events")
+            self._has_warned_of_rounding = True
         return json.loads(text)
 
     def _copy_event(self) -> Event | Invalid:
@@ -179,7 +187,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
             if not _has_overlong_integer(text):
                 raise  # it is from a signal handler
             return Invalid(f"position {self._event.position}: {cause}")
-        return decode_event(members)
+        return members if isinstance(members, Invalid) else decode_event(members)
 
     def _deadline(self) -> float:
         if self.timeout is None:
@@ -195,7 +203,7 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
         if self._failure is not None and not self._failure.is_received:
             return self._failure
         try:
-            delivery = self._use(self._advance_strictly if self._audience.is_strict else self._advance, wait_ms)
+            delivery = self._use(self._advance_unless_in_doubt, wait_ms)
         except UsageError:
             raise
         except Error as error:
@@ -211,11 +219,12 @@ class Source(Finalized, Iterator[Event], AsyncIterator[Event]):
             time.sleep(min(wait_ms, POLL_MS) / 1000)
         return delivery
 
-    def _advance_strictly(self, wait_ms: int) -> Delivery:
+    def _advance_unless_in_doubt(self, wait_ms: int) -> Delivery:
         try:
             return self._advance(wait_ms)
         finally:
-            self._stop_if_in_doubt()
+            if self._audience.may_refuse:
+                self._stop_if_in_doubt()
 
     def _stop_if_in_doubt(self) -> None:
         try:
@@ -329,6 +338,9 @@ class Reader(Source):
         self._query = query
         self._after = after
         self._follows = follows
+        if follows:
+            query.flags |= c.FOLLOW
+        self._is_follower = bool(query.flags & c.FOLLOW)
         self._is_reversed = bool(query.flags & c.REVERSE)
         self._shares_handle = handle.is_shared
         self._fetch = Fetch(c.Bookmark())

@@ -60,7 +60,7 @@ from ._values import (
     json_or_bytes,
     json_text,
 )
-from ._warnings import Audience, Audiences, refuse_doubts, warn
+from ._warnings import Audience, Audiences, fail, refuse_doubts, warn
 
 M = TypeVar("M", bound=Callable[..., Any])
 P = ParamSpec("P")
@@ -186,8 +186,9 @@ class Store:
     `timeout` is how many seconds a call waits for a lock or for the cluster before it raises Unavailable.
     A read that is `consistent` includes everything that any node of a cluster had committed when it began.
 
-    `no_warn` names warnings that you accept; see esdb-warnings(7). With `strict`, any other warning that doubts a result
-    raises Incomplete. An append raises it only before it writes, and a reader or subscription is closed by it."""
+    A warning that is a failure raises Incomplete, unless `no_warn` names it; see esdb-warnings(7). With `strict`, so does a
+    note that doubts a result. An append raises it only before it writes, and a reader or subscription is closed by it.
+    Without `strict`, follow() and subscribe() treat an event that causes a failure like one on which `select` fails."""
 
     def __init__(
         self,
@@ -198,6 +199,8 @@ class Store:
         no_warn: str | Iterable[str] = (),
         strict: bool = False,
     ) -> None:
+        if "://" in os.fspath(path) and not os.path.isdir(path):
+            raise UsageError(f"{path}: Store takes the directory of a store, and no address; for a server, use its HTTP API")
         if os.path.isabs(path):
             self.path = os.fspath(path)
         else:
@@ -293,11 +296,8 @@ class Store:
         after: int | None,
         idempotent: bool,
     ) -> Receipt:
-        lacks_id = idempotent and not all(event.event_id.len for event in encoded)
-        if lacks_id and not self._audiences.make().accepts("idempotency"):
-            cause = "an event has no event_id, so idempotent could not recognize a repeat of it"
-            warn("idempotency", cause)
-            raise Incomplete(f'{cause}; to accept it even so, add no_warn="idempotency"')
+        if idempotent and not all(event.event_id.len for event in encoded):
+            fail("idempotency", "an event has no event_id, so idempotent cannot recognize a repeat of it")
         receipt = c.Receipt()
         with self._pool.borrow() as handle:
             c.batch_clear(handle.batch)

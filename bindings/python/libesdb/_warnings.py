@@ -15,8 +15,13 @@ def warn(name: str, text: str) -> None:
     call(c.warn, name.encode(), text.encode())
 
 
+def fail(name: str, text: str) -> None:
+    """Gives a failure to the audience that is running, and raises Incomplete unless that accepts it."""
+    call(c.warn_of_failure, name.encode(), text.encode())
+
+
 def refuse_doubts() -> None:
-    """Raises Incomplete if the audience that is running is strict, and has heard a doubt."""
+    """Raises Incomplete if the audience that is running has heard a failure, or is strict and has heard a doubt."""
     call(c.audience_check)
 
 
@@ -28,10 +33,16 @@ class Audience:
         self.texts: list[bytes] = []
         self.tell = make_tell(self.texts)
         self._logs = logs
+        self._has_logged = False
         self._no_warn = no_warn
         self._native = c.Audience()
         self._swap_in = (c_void_p(addressof(self._native)),)
         call(c.audience_init, self._native, no_warn, is_strict, self.tell, TELL_CONTEXT)
+
+    @property
+    def may_refuse(self) -> bool:
+        """False saves the time that refuse_doubts() takes."""
+        return self.is_strict or self._has_logged or bool(self.texts)
 
     def accepts(self, name: str) -> bool:
         """Returns whether the program or its environment has silenced the warning."""
@@ -49,6 +60,7 @@ class Audience:
             if previous:
                 c.audience_swap(previous[0])
             if self.texts and self._logs:
+                self._has_logged = True
                 log_all(self.texts)
 
 
@@ -70,7 +82,7 @@ class Audiences:
         except IndexError:
             audience = self.make()
         result = audience.run(operation)
-        if self.is_strict:
+        if audience.may_refuse:
             if not may_refuse_result:
                 return result
             audience.run(refuse_doubts)
