@@ -99,3 +99,13 @@ def test_load_warns_of_a_gap_that_a_salvage_has_left(tmp_path, caplog):
         assert caplog.text == ''
         assert len(store.load('s')[0]) == 2
         assert 's: version 1 was lost' in caplog.text
+
+
+def test_the_same_day_for_since_and_until_fails_if_it_leaves_out_an_event(esdb_store):
+    esdb_store.append('s', NewEvent('T', {'at': '2024-03-05 09:00:00', 'day': '2024-03-05'}))
+    day = {'since': '2024-03-05', 'until': '2024-03-05'}
+    for query in (Query('s', log_time='.data.at', **day), Query('s', since='today', until='today')):
+        with raises(Incomplete, match='doubtful-argument'):
+            list(esdb_store.read(query))
+    assert len(list(esdb_store.read(Query('s', log_time='.data.day', **day)))) == 1
+    assert list(esdb_store.read(Query('s', **day))) == []

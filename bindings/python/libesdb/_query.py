@@ -4,8 +4,10 @@ The library only borrows the texts in a structure. ctypes keeps whatever is assi
 structure itself, so only a copy of a structure needs care: see encode_query().
 """
 
+import re
 import time
 from collections.abc import Iterable, Mapping, Sequence
+from copy import deepcopy
 from ctypes import c_uint64, c_void_p, pointer, string_at
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -13,7 +15,7 @@ from typing import Any
 from uuid import UUID
 
 from . import _native as c
-from ._errors import Incomplete, UsageError, call, split_warning
+from ._errors import Error, Incomplete, UsageError, call, split_warning
 from ._handles import Finalized
 from ._values import encode_program, json_text
 from ._warnings import Audience, fail, refuse_doubts, warn
@@ -24,6 +26,7 @@ Time = datetime | str | int
 Sets = Sequence[Mapping[str, Sequence[str]]]
 
 EPOCH = datetime.fromtimestamp(0, UTC)
+DAY = re.compile(r"\d{4}-\d\d-\d\d|yesterday|today|tomorrow")
 
 
 class Query:
@@ -128,6 +131,13 @@ class Query:
             raise UsageError("invert needs a filter")
         q.match = _match(match, special | {"$parse": parse})  # only now, since it is no filter
 
+        self._rest_of_day: Query | None = None
+        if isinstance(until, str) and since == until and DAY.fullmatch(until):
+            rest = self._rest_of_day = deepcopy(self)
+            rest._native.since_us, rest._native.until_us = _after_midnight(until)
+            times = _move_times(rest._native, log_time, log_time_format, log_time_only)
+            rest._native.match = _match(match, special | {"$log_time": times, "$parse": parse})
+
     def __getstate__(self) -> dict[str, Any]:
         """Pickles what the arguments have become, so that a time such as "-2h" is the same in every process."""
         return vars(self) | {"_native": _flatten(self._native), "_link": _flatten(self._link)}
@@ -213,6 +223,12 @@ def _epoch_us(argument: str, moment: Time | None) -> int | None:
     except UsageError as error:
         raise UsageError(f"{argument}: {error}") from None
     return parsed.value
+
+
+def _after_midnight(day: str) -> tuple[int, int]:
+    midnight_us = _epoch_us("until", day) or 0
+    end = datetime.fromtimestamp(midnight_us // 10**6).replace(hour=23, minute=59, second=59, microsecond=999999, fold=1)
+    return _range(midnight_us + 1, _epoch_us("until", end))
 
 
 def _wheres(where: Mapping[str, object]) -> tuple[Any, int]:
@@ -315,7 +331,23 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
         q.as_of = max(end.value - 1, 0)
         if end.value == 0:  # the store was still empty
             q.limit = 0
+    rest = query._rest_of_day
+    if rest is not None and Audience(logs=False).run(_selects_any_event, (rest, db)):
+        advice = "until needs the time 23:59:59.999999 to include them"
+        fail("doubtful-argument", f"the range begins and ends at 00:00, so later events of that day are left out; {advice}")
     return q
+
+
+def _selects_any_event(query: Query, db: c_void_p) -> bool:
+    """An error counts as no event, because the read that follows reports it."""
+    cursor = c_void_p()
+    try:
+        call(c.cursor_resume, db, encode_query(query, db), None, 0, cursor)
+        return call(c.cursor_next, cursor, c.Event()) == 0
+    except Error:
+        return False
+    finally:
+        c.cursor_close(cursor)
 
 
 def _refuse_unix_time(as_of: int, db: c_void_p) -> None:
