@@ -1,5 +1,6 @@
 /* log_time.c: see log_time.h. */
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/event_doubt.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -430,7 +431,7 @@ static void warn_of_order(const struct es_log_time *t) {
         es_buffer_printf(&choices, "%s%s", choices.len > 0 ? " or " : "", ES_SHELL_WORD(value));
     }
     const char *advice = choices.failed ? "DMY, MDY or YMD before the path" : choices.chars;
-    if (es_log_time_lacks_order(t) && !es_audience()->follows)
+    if (es_log_time_lacks_order(t) && !es_doubts_fail_events(false))
         es_failure_once(ES_WARN_UNREADABLE_TIMES, NEEDS_ORDER, advice);
     else
         es_warn_once(ES_WARN_MISSING_TIME, NEEDS_ORDER, advice);

@@ -175,7 +175,9 @@ static void conclude_times(struct es_filter *f, uint64_t position) {
 
 void es_format_check_conclude(struct es_filter *f) {
     struct es_format_check *c = f->format_check;
-    if (!c || c->is_concluded || f->is_silent || f->follows || es_audience()->follows)
+    /* A strict program that calls the library counts as following, whatever it reads, so only its query can tell. */
+    const bool follows = f->follows || (es_audience()->follows && es_audience()->sums_up);
+    if (!c || c->is_concluded || f->is_silent || follows)
         return;
     c->is_concluded = true;
     c->unmatched = f->unmatched;

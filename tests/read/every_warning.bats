@@ -215,7 +215,7 @@ LONG_STATE='reduce=.%2B[$event]'
     given '"started"' '"stopped"'
     tool_and_address esdb-read s --parse combined
     both_answers 'parse=combined'
-    python_read 'parse="combined"'
+    ESDB_NO_WARN=unparsed-lines python_read 'parse="combined"'
 }
 
 @test "append-time: a day before the store began is asked of an imported log" {
@@ -241,7 +241,7 @@ asks_for_times() {
     KIND=failure
     given '{"at":"soon"}' '{"at":"later"}'
     tool_and_address esdb-read s --log-time .data.at --since 2020-01-01
-    python_read "log_time='.data.at', since='2020-01-01'"
+    ESDB_NO_WARN=missing-time python_read "log_time='.data.at', since='2020-01-01'"
 }
 
 @test "guessed-time: PM may begin the message" {
