@@ -8,9 +8,11 @@
 
 #include "cmd/append/file_import.h"
 #include "cmd/append/file_plan.h"
+#include "cmd/append/file_refusals.h"
 #include "cmd/append/file_spellings.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/append/file_sync.h"
+#include "cmd/append/last_line.h"
 #include "cmd/append/single_file.h"
 #include "cmd/config/addresses.h"
 #include "cmd/process/notify.h"
@@ -25,8 +27,6 @@
 #define IDLE_LOOK_MS 5000 /* files that have not changed are judged again, because some rules depend on their age */
 #define PATIENCE_MS (ES_REST_US / 1000 + 2000) /* then a log no longer waits for what is only likely to be a rotation */
 #define DOUBT_MS (ES_COPYING_US / 1000 + 10000) /* then a rotation that does not end is reported */
-#define MINUTE_US (60 * ES_SECOND_US)
-#define DAY_US (24 * ES_HOUR_US)
 
 /* A log that has had to wait at every look for some time. */
 struct wait {
@@ -36,6 +36,7 @@ struct wait {
 
 struct run {
     struct cmd_file_importer importer;
+    struct cmd_refusals refusals;
     struct cmd_logs logs, earlier;
     struct es_buffer waits; /* struct wait */
     uint64_t paused_ms;     /* between looks; time spent on importing does not count as waiting */
@@ -51,7 +52,7 @@ static bool is_second_file(const char *operand) {
 }
 
 void cmd_append_files_check(const struct cmd_args *args) {
-    static const char *const dependent[] = {"follow", "exclude", "finished"};
+    static const char *const dependent[] = {"follow", "exclude", "finished", "reimport", "mark-read"};
     static const char *const refused[] = {"raw", "cursor", "expect"};
 
     if (cmd_has("dry-run") && !cmd_has("files"))
@@ -64,6 +65,8 @@ void cmd_append_files_check(const struct cmd_args *args) {
         return;
     if (!cmd_has("resume") && !cmd_has_single_file())
         cmd_usage_error("--files requires --resume NAME, under which the store keeps the progress");
+    if ((cmd_has("reimport") || cmd_has("mark-read")) && (cmd_has("follow") || cmd_has("dry-run")))
+        cmd_usage_error("--reimport and --mark-read act once, and cannot be used with --follow or --dry-run");
     if (args->count > 1 || (args->count == 1 && is_second_file(args->operands[0])))
         cmd_usage_error("too many arguments; quote the pattern of --files, so that the shell does not expand it");
     if (cmd_has_single_file())
@@ -76,12 +79,8 @@ void cmd_append_files_check(const struct cmd_args *args) {
         cmd_usage_error("--files cannot be used with an address; import on the store's host");
 }
 
-static bool is_of_tables(const struct cmd_append *a) {
-    return a->import.form == ESDB_IMPORT_CSV || a->import.form == ESDB_IMPORT_TSV;
-}
-
 static uint64_t count_header_lines(const struct cmd_append *a) {
-    if (!is_of_tables(a) || a->dialect.has_no_header)
+    if (!cmd_is_of_tables(a) || a->dialect.has_no_header)
         return 0;
     return a->dialect.header_line > 0 ? a->dialect.header_line : 1;
 }
@@ -120,14 +119,13 @@ static void note_waits(struct run *r, const struct es_look *look) {
 
 /* ---- one file ---- */
 
-/* A log may rest within a line for hours, also in CSV. But a table that does so when it is first seen has probably
- * ended without a line feed. */
+/* The flag keeps a table failing once it is no longer new. */
 static void mention_last_line(struct run *r, const struct es_look *look, const struct es_file *f,
                               struct es_file_record *record) {
-    bool is_new_table = is_of_tables(r->importer.a) && f->verdict == ES_FILE_IS_NEW;
+    bool is_new_table = cmd_is_of_tables(r->importer.a) && f->verdict == ES_FILE_IS_NEW;
+    bool was_reported = record->flags & ES_FILE_WAS_REPORTED;
 
-    if (record->flags & ES_FILE_WAS_REPORTED ||
-        f->status.modified_us + (is_new_table ? MINUTE_US : DAY_US) > look->now_us) {
+    if (!cmd_last_line_is_overdue(f->status.modified_us, look->now_us, is_new_table || was_reported)) {
         if (!r->importer.a->quiet && !cmd_has("follow"))
             es_warn_to(cmd_file_report_warning, &r->importer.reports, ES_WARN_INCOMPLETE_LINE,
                        "%s: the last line is not complete yet, and is left until it is, or until the file "
@@ -135,12 +133,12 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
                        f->path);
         return;
     }
-    es_warn(ES_WARN_INCOMPLETE_LINE,
-            "%s: the last line has had no line feed for over a %s, and is not imported; if the file is "
-            "finished, add one (echo >>%s), or if all of the files are, use --finished",
-            f->path, is_new_table ? "minute" : "day", ES_SHELL_WORD(f->path));
+    cmd_file_failure(&r->importer.reports, ES_WARN_INCOMPLETE_LINE,
+                     "%s: the last line still has no line feed, and is not imported; if the file is "
+                     "finished, add one (echo >>%s), or if all of the files are, use --finished",
+                     f->path, ES_SHELL_WORD(f->path));
     record->flags |= ES_FILE_WAS_REPORTED;
-    record->is_changed = true;
+    record->is_changed |= !was_reported;
 }
 
 /* `unfinished` gets the logs whose later files should not be begun yet, since this one may have lines that belong before them. */
@@ -184,12 +182,10 @@ static void report_findings(struct run *r, const struct es_look *look) {
         cmd_report_doubt(reports, f);
         if (f->verdict == ES_FILE_IS_SKIPPED)
             cmd_report_condition(reports, (const struct cmd_log *)f, look->now_us);
-        if (f->verdict == ES_FILE_IS_CHANGED)
-            cmd_report_change(reports, f, &look->records->at[f->record]);
     }
     for (size_t k = 0; k < look->records->count; k++)
         if (look->views[k].fate != ES_RECORD_STAYS)
-            cmd_report_fate(reports, &look->records->at[k], look->views[k].fate);
+            cmd_report_fate(reports, &look->records->at[k], &look->views[k]);
 }
 
 static bool import_texts(struct run *r, struct es_look *look) {
@@ -203,7 +199,7 @@ static bool import_texts(struct run *r, struct es_look *look) {
             cmd_need_memory(es_buffer_add(&unfinished, &f->series, sizeof f->series) == 0);
         if (f->is_held || (f->verdict != ES_FILE_IS_NEW && f->verdict != ES_FILE_CONTINUES))
             continue;
-        if (es_series_are_listed(&r->importer.refused_series, f->series))
+        if (es_series_are_listed(&r->importer.refused_series, f->series) || cmd_file_is_refused(look, f))
             continue;
         if (look->records->at[f->record].text.bytes == 0 && es_series_are_listed(&unfinished, f->series))
             es_look_hold(look, f->series);
@@ -216,7 +212,8 @@ static bool import_texts(struct run *r, struct es_look *look) {
 
 /* A loss is reported before it is recorded, so that a kill can only repeat the report. A doubt that --strict refuses is
  * not recorded, so the next run meets it again. */
-static bool import_files(struct run *r, struct es_look *look) {
+static bool import_files(struct run *r, struct cmd_survey *survey) {
+    struct es_look *look = &survey->look;
     struct cmd_file_importer *importer = &r->importer;
     bool must_save;
 
@@ -229,6 +226,7 @@ static bool import_files(struct run *r, struct es_look *look) {
     if (es_syncs_sources(importer->db))
         cmd_sync_files(look, &importer->reports);
     cmd_need_memory(es_files_note(look, &must_save) == 0);
+    must_save |= cmd_settle_refusals(&r->refusals, survey, &importer->reports);
     if (must_save && !cmd_save_file_records(importer))
         return false;
     bool goes_on = import_texts(r, look);
@@ -264,11 +262,12 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
     if (cmd_has("finished"))
         survey.line_ends = es_dialect_line_ends(&r->importer.a->dialect, r->importer.a->import.form);
     cmd_survey_files(&survey);
+    cmd_find_repeated_files(&survey.look);
     cmd_report_patterns(&r->importer.reports, &r->logs, &r->importer.records);
     if (cmd_has("dry-run"))
         cmd_print_file_plan(&survey.look);
     else
-        goes_on = import_files(r, &survey.look);
+        goes_on = import_files(r, &survey);
     es_look_release(&survey.look);
     cmd_report_listing(&r->importer.reports, &r->logs);
     cmd_logs_release(&r->earlier);
@@ -311,9 +310,16 @@ static int load_records(struct cmd_file_importer *i) {
     return cmd_report(rc, &err);
 }
 
-static void note_status(const struct cmd_file_importer *i, int status) {
-    if (i->db && !cmd_has("dry-run"))
-        es_import_note_status(i->db, i->options.resume, status);
+static void note_status(const struct run *r, int status) {
+    const struct cmd_file_importer *i = &r->importer;
+    struct es_buffer refusals = {0};
+
+    if (!i->db || cmd_has("dry-run"))
+        return;
+    cmd_describe_refusals(&r->refusals, &refusals);
+    cmd_need_memory(!refusals.failed);
+    es_import_note_status(i->db, i->options.resume, status, es_buffer_text(&refusals));
+    es_buffer_release(&refusals);
 }
 
 /* Returns the status for what keeps text from being imported after a look, or 0. A loss that was reported once does not, and
@@ -337,10 +343,12 @@ static bool keep_looking(struct run *r, bool follows) {
         uint64_t now_us = es_clock_us();
 
         cmd_logs_find(&r->logs, r->importer.a->dialect.encoding);
-        if (r->paused_ms == 0 || has_news(r) || es_monotonic_ms() - looked_ms >= IDLE_LOOK_MS) {
+        if (follows && r->refusals.paths.len > 0 && !cmd_file_records_are_current(&r->importer)) {
+            r->importer.must_reload = true; /* another run may have released a file */
+        } else if (r->paused_ms == 0 || has_news(r) || es_monotonic_ms() - looked_ms >= IDLE_LOOK_MS) {
             r->importer.reports.lasting_status = 0;
             goes_on = look_at_files(r, now_us);
-            note_status(&r->importer, find_obstacle(&r->importer, goes_on, follows));
+            note_status(r, find_obstacle(&r->importer, goes_on, follows));
             if (goes_on && looked_ms == 0 && !cmd_has("dry-run"))
                 es_import_hint_at_deletion(r->importer.db, &r->importer.options, &r->importer.a->dialect);
             looked_ms = es_monotonic_ms();
@@ -360,6 +368,8 @@ static bool keep_looking(struct run *r, bool follows) {
         poll(NULL, 0, LOOK_MS);
         r->paused_ms += es_monotonic_ms() - begin_ms + 1;
     }
+    if (goes_on && !cmd_stopped)
+        cmd_report_unreleased(&r->refusals, &r->importer.reports);
     return goes_on;
 }
 
@@ -368,11 +378,12 @@ int cmd_append_files(struct cmd_append *a, esdb *db) {
     bool follows = cmd_has("follow") && !cmd_has("dry-run");
 
     cmd_file_importer_init(&r.importer, a, db);
+    cmd_refusals_init(&r.refusals, db);
     cmd_append_catch_signals();
     int status = load_records(&r.importer);
 
     if (status != 0)
-        note_status(&r.importer, status);
+        note_status(&r, status);
     if (status == 0 && follows)
         cmd_notify("READY=1");
     if (status == 0 && !(keep_looking(&r, follows) && follows))
@@ -380,6 +391,7 @@ int cmd_append_files(struct cmd_append *a, esdb *db) {
     a->cut = cmd_stopped && !follows;
     cmd_logs_release(&r.earlier);
     es_buffer_release(&r.waits);
+    cmd_refusals_release(&r.refusals);
     cmd_file_importer_release(&r.importer);
     return status;
 }

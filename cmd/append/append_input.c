@@ -15,6 +15,7 @@
 #include "cmd/append/append_remote.h"
 #include "cmd/append/coprocess.h"
 #include "cmd/append/decompress.h"
+#include "cmd/append/last_line.h"
 #include "cmd/append/receipts.h"
 #include "cmd/append/reused_source.h"
 #include "cmd/append/single_file.h"
@@ -40,11 +41,12 @@ struct run {
     struct cmd_progress progress;
     uint64_t begin_ms;
     atomic_ulong receipts;
-    uint64_t existing; /* events that were in the store already; counted only at a terminal */
-    char *first;       /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
-    int status;        /* exit status of reading */
-    bool is_merging;   /* the input was sorted, and its events are being appended */
-    bool is_unsorted;  /* it is not in order of time, and was not sorted */
+    uint64_t existing;    /* events that were in the store already; counted only at a terminal */
+    char *first;          /* receipt of a file's first frame, printed at a terminal if there are no others; owned */
+    int status;           /* exit status of reading */
+    bool is_merging;      /* the input was sorted, and its events are being appended */
+    bool is_unsorted;     /* it is not in order of time, and was not sorted */
+    bool lacks_last_line; /* it has no line feed, and is overdue */
     const char *continuing_needs;
     uint64_t input_hash; /* with --source */
 };
@@ -401,7 +403,14 @@ void cmd_append_configure(const struct cmd_append *a, esdb_import *import) {
 
 static void note_status(const struct cmd_append *a, const esdb *db, int status) {
     if (db && a->import.resume)
-        es_import_note_status(db, a->import.resume, status);
+        es_import_note_status(db, a->import.resume, status, (struct esdb_text){0});
+}
+
+/* This comes after the last frame, which a failure would keep from being written. */
+static int fail_for_last_line(void) {
+    return es_failure(ES_WARN_INCOMPLETE_LINE,
+                      "the last line still has no line feed, and is not imported; if the file is finished, add one; a "
+                      "new import of such files can use --files with --finished");
 }
 
 /* Returns whether another run of the same import has written first. That one goes on. */
@@ -447,6 +456,8 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         prepare(&r);
         if (r.is_file && db && es_syncs_sources(db))
             es_import_sync_standard_input(r.import);
+        if (r.is_file && db && options.resume && cmd_last_line_of_input_is_overdue(a, db))
+            es_import_watch_last_line(r.import, &r.lacks_last_line);
         read_all(&r);
     }
     cmd_input_release(&r.input);
@@ -460,7 +471,9 @@ int cmd_append(struct cmd_append *a, esdb *db) {
     cmd_source_use_end(&use, rc == 0 && result.events > 0);
     r.is_unsorted &= rc == ESDB_ECONFLICT && !err.stream_id[0];
     cmd_progress_end(&r.progress);
-    if (!is_overtaken(rc, &err))
+    if (rc == 0 && r.lacks_last_line && fail_for_last_line() != 0)
+        note_status(a, db, ES_EXIT_INCOMPLETE);
+    else if (!is_overtaken(rc, &err))
         note_status(a, db, rc != 0 ? esdb_exit_status(rc) : r.status);
     if (rc == 0 && r.status == 0 && !a->cut)
         es_import_hint_at_deletion(db, &options, &a->dialect);

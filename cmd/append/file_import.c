@@ -16,13 +16,26 @@ static void print_receipts(void *context, struct esdb_text lines) {
 }
 
 static void tell(void *context, const char *text) {
-    const struct cmd_file_importer *i = context;
+    struct cmd_file_importer *i = context;
 
-    cmd_message("%s: %s", i->path, text);
+    if (!fmt_begins(text, "warning: ")) {
+        cmd_message("%s: %s", i->path, text);
+        return;
+    }
+    pthread_mutex_lock(&i->reports_mutex);
+    cmd_file_report(&i->reports, 0, "%s: %s", i->path, text); /* each look at a refused file gives it again */
+    pthread_mutex_unlock(&i->reports_mutex);
+}
+
+static void show(void *context, enum es_warning w, const char *text) {
+    if (w == ES_WARN_UNNAMED)
+        cmd_message("%s", text);
+    else
+        tell(context, text);
 }
 
 void cmd_file_importer_init(struct cmd_file_importer *i, const struct cmd_append *a, esdb *db) {
-    *i = (struct cmd_file_importer){.a = a, .options = a->import, .db = db};
+    *i = (struct cmd_file_importer){.a = a, .options = a->import, .db = db, .reports_mutex = PTHREAD_MUTEX_INITIALIZER};
     i->options.receipts = a->quiet ? NULL : print_receipts;
     i->options.tell = tell;
     i->options.context = i;
@@ -40,6 +53,13 @@ static bool fail(struct cmd_file_importer *i, int rc, const struct esdb_error *e
         cmd_out_text(cmd_stdout(), "{\"outcome\":\"unknown\"}\n");
     i->reports.status = cmd_report(rc, err);
     return false;
+}
+
+bool cmd_file_records_are_current(const struct cmd_file_importer *i) {
+    struct esdb_stream_info info;
+    int rc = esdb_stream_info(i->db, fmt_text(i->records.resume.stream), &info, NULL);
+
+    return (rc == 0 ? (int64_t)info.last_version : ESDB_NO_STREAM) == i->records.resume.version;
 }
 
 bool cmd_save_file_records(struct cmd_file_importer *i) {
@@ -144,6 +164,49 @@ static int import_text(struct cmd_file_importer *i, struct cmd_log_reader *reade
     return rc;
 }
 
+/* What the audience hears during the import of a file concerns only that file. *is_doubted: it has not accepted that. */
+static int import_apart(struct cmd_file_importer *i, struct cmd_log_reader *reader, const struct es_file_names *names,
+                        bool *is_doubted, struct esdb_error *err) {
+    struct es_audience *a = es_audience();
+    const struct es_audience before = *a;
+
+    a->show = show;
+    a->context = i;
+    int rc = import_text(i, reader, names, err);
+
+    *is_doubted = (rc == 0 || rc == ESDB_EINCOMPLETE) && es_audience_check(a, rc == 0 ? err : NULL) != 0;
+    a->show = before.show;
+    a->context = before.context;
+    a->heard = before.heard;
+    a->failed = before.failed;
+    return *is_doubted ? ESDB_EINCOMPLETE : rc;
+}
+
+/* What the import of a file changes in the records before its frames are written. */
+struct progress {
+    struct es_file_record record;
+    struct es_input_mark mark;
+    int64_t version;
+    size_t slot_count, free_slots_len;
+};
+
+static struct progress progress_of(const struct es_file_records *r, const struct cmd_log *log) {
+    return (struct progress){r->at[log->file.record], log->mark, r->resume.version, r->slot_count, r->free_slots.len};
+}
+
+/* Takes back what a refused frame has recorded. False: earlier frames were written, so the records must be loaded again. */
+static bool take_back(struct cmd_file_importer *i, struct cmd_log *log, const struct progress *before) {
+    struct es_file_records *r = &i->records;
+
+    r->at[log->file.record] = before->record;
+    log->mark = before->mark;
+    r->resume.version = before->version;
+    r->slot_count = before->slot_count;
+    r->free_slots.len = before->free_slots_len;
+    i->is_ahead = i->must_reload = !cmd_file_records_are_current(i);
+    return !i->is_ahead;
+}
+
 /* If each log has its own stream, one that was permanently deleted is no reason to stop the others. */
 static bool is_refused_by_its_stream(const struct cmd_file_importer *i, int rc, const struct esdb_error *err) {
     return rc == ESDB_ECONFLICT && err->stream_id[0] && !fmt_is_system(fmt_text(err->stream_id)) &&
@@ -163,7 +226,9 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
     if (!cmd_log_open(&reader, log))
         return true;
     struct es_file_names names = name_file(log->file.log, &room);
-    int rc = import_text(i, &reader, &names, &err);
+    const struct progress before = progress_of(&i->records, log);
+    bool is_doubted;
+    int rc = import_apart(i, &reader, &names, &is_doubted, &err);
 
     cmd_log_close(&reader);
     es_buffer_release(&room);
@@ -177,7 +242,12 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
         i->must_reload = true;
         return false;
     }
-    if (i->options.skip_bad && !i->is_ahead) { /* nothing more of this file can be read, as without a header */
+    if (is_doubted) {
+        cmd_file_report(&i->reports, ES_EXIT_INCOMPLETE, "%s is refused: %s", log->file.path, err.text);
+        return take_back(i, log, &before);
+    }
+    if ((i->options.skip_bad || i->is_unreadable) &&
+        !i->is_ahead) { /* nothing more of this file can be read, as without a header */
         cmd_file_report(&i->reports, ES_EXIT_INVALID, "%s: %s", log->file.path, err.text);
         return true;
     }
@@ -195,7 +265,6 @@ bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log) {
              err.text);
     fail(i, rc, &named);
     if (rc == ESDB_EINVALID && !i->options.skip_bad && !i->options.atomic)
-        cmd_message("the import stops here, and so will the next one; --on-error=skip %s",
-                    i->is_unreadable ? "leaves the rest of this file out" : "goes past what is invalid");
+        cmd_message("the import stops here, and so will the next one; --on-error=skip goes past what is invalid");
     return false;
 }

@@ -2,6 +2,8 @@
 #ifndef CMD_APPEND_FILE_IMPORT_H
 #define CMD_APPEND_FILE_IMPORT_H
 
+#include <pthread.h>
+
 #include "cmd/append/append_input.h"
 #include "cmd/append/file_reports.h"
 
@@ -12,6 +14,7 @@ struct cmd_file_importer {
     esdb *db;
     struct es_file_records records;
     struct cmd_file_reports reports;
+    pthread_mutex_t reports_mutex;   /* both threads of an import may give warnings */
     uint64_t reported_maps;          /* each file is an import of its own, which would repeat these warnings */
     const char *path;                /* of the file being imported */
     struct es_buffer refused_series; /* uint64_t: the logs whose streams have refused their events in this run */
@@ -22,6 +25,9 @@ struct cmd_file_importer {
 
 void cmd_file_importer_init(struct cmd_file_importer *i, const struct cmd_append *a, esdb *db);
 void cmd_file_importer_release(struct cmd_file_importer *i);
+
+/* Returns whether the store's progress record is the one that the records know. */
+bool cmd_file_records_are_current(const struct cmd_file_importer *i);
 
 /* These return false, after a message, if the look must end. The file has a record. */
 bool cmd_import_file(struct cmd_file_importer *i, struct cmd_log *log);

@@ -3,8 +3,7 @@
 
 #include <inttypes.h>
 
-#include "cmd/append/file_reports.h"
-#include "cmd/append/file_survey.h"
+#include "cmd/append/file_refusals.h"
 #include "cmd/common/cmd.h"
 #include "libcore/import/log_files/log_names.h"
 
@@ -114,7 +113,11 @@ static void plan_file(const struct es_look *look, const struct es_file *f) {
         es_buffer_add_string(reason, "is empty");
     } else if (f->is_held) {
         es_buffer_printf(reason, "waits a few seconds, since %s has just been rotated or replaced", f->log);
-    } else if (f->verdict == ES_FILE_IS_NEW) {
+    } else if (cmd_file_is_refused(look, f)) {
+        step.action = "refused";
+        es_buffer_printf(reason, "seems to repeat text that was imported%s%s", f->other_path ? " from " : "",
+                         f->other_path ? f->other_path : "");
+    } else if (f->verdict == ES_FILE_IS_NEW || look->records->at[f->record].flags & ES_FILE_IS_REFUSED) {
         plan_new(&step, f);
     } else {
         plan_continuation(&step, f, &look->records->at[f->record]);

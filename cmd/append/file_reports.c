@@ -38,6 +38,30 @@ void cmd_file_report_warning(void *reports, const char *text) {
     cmd_file_report(reports, 0, "%s", text);
 }
 
+static void show_failure(void *reports, enum es_warning w, const char *text) {
+    (void)w;
+    cmd_file_report(reports, ES_EXIT_INCOMPLETE, "%s", text);
+}
+
+void cmd_file_failure(struct cmd_file_reports *r, enum es_warning w, const char *format, ...) {
+    struct es_audience own = {.show = show_failure, .context = r};
+    struct esdb_error err = {0};
+    char text[ES_WARNING_ROOM];
+    va_list args;
+
+    if (es_is_accepted(w))
+        return;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    struct es_audience *previous = es_audience_swap(&own);
+
+    es_failure(w, "%s", text);
+    es_audience_swap(previous);
+    if (es_audience_check(&own, &err) != 0)
+        cmd_file_report(r, ES_EXIT_INCOMPLETE, "%s", err.text);
+}
+
 void cmd_file_reports_end_round(struct cmd_file_reports *r) {
     es_buffer_release(&r->said_before);
     r->said_before = r->said;
@@ -84,8 +108,22 @@ void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log,
         cmd_file_report(r, ES_EXIT_INVALID, "%s: %s", f->path, cmd_log_trouble(log));
 }
 
+/* Only the look that first refuses a file knows why. */
+static void explain_repetition(const struct es_file *f) {
+    if (es_is_accepted(ES_WARN_FILE_IDENTITY))
+        return;
+    if (strcmp(f->path, f->other_path) == 0)
+        cmd_message("%s has changed within the text that was imported", f->path);
+    else if (f->doubt == ES_DOUBT_REPEATS)
+        cmd_message("%s begins like the file that was at %s", f->path, f->other_path);
+    else
+        cmd_message("%s begins with the same text as %s", f->path, f->other_path);
+}
+
 void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
-    if (f->doubt == ES_DOUBT_COPY)
+    if (((const struct cmd_log *)f)->seems_repeated)
+        explain_repetition(f);
+    else if (f->doubt == ES_DOUBT_COPY)
         es_warn(ES_WARN_FILE_IDENTITY, "%s seems to be a copy of %s, and is not imported unless it changes", f->path,
                 f->other_path);
     else if (f->doubt == ES_DOUBT_WAITS)
@@ -103,27 +141,23 @@ void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
                 "%s is taken for the file that was at %s, since it begins with the text imported from there; "
                 "that text is not imported again",
                 f->path, f->other_path);
-    else if (f->doubt == ES_DOUBT_REPEATS && strcmp(f->path, f->other_path) == 0)
-        es_warn(ES_WARN_FILE_IDENTITY,
-                "%s has changed, and is imported again from its beginning; any lines that it has kept are stored twice",
-                f->path);
-    else if (f->doubt == ES_DOUBT_REPEATS)
-        es_warn(ES_WARN_FILE_IDENTITY,
-                "%s is imported from its beginning, although it begins like the file that was at %s; if it is that "
-                "file, the lines that both have are stored twice",
-                f->path, f->other_path);
 }
 
 void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, const struct es_file_record *record) {
     cmd_file_report(r, ES_EXIT_INCOMPLETE,
                     "%s has changed within the %" PRIu64
-                    " bytes that were imported, and is refused; restore it, leave it "
-                    "out with --exclude, or rename it to import all of it again",
+                    " bytes that were imported, and is refused; restore it, or leave it out with --exclude",
                     f->path, record->text.bytes);
 }
 
-void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate) {
-    if (record->state == ES_FILE_FROM_INPUT)
+void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record,
+                     const struct es_record_view *view) {
+    const enum es_record_fate fate = view->fate;
+
+    if (record->flags & ES_FILE_IS_REFUSED && !view->is_excluded)
+        announce(r, ES_EXIT_INCOMPLETE, "%s was refused, and has gone or changed since: none of its text was imported",
+                 record->path);
+    else if (record->state == ES_FILE_FROM_INPUT)
         es_warn(ES_WARN_FILE_IDENTITY,
                 "no file begins with the %" PRIu64 " bytes that --resume %s imported from standard input",
                 record->text.bytes, cmd_text("resume"));

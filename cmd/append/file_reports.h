@@ -3,6 +3,7 @@
 #define CMD_APPEND_FILE_REPORTS_H
 
 #include "cmd/append/log_files.h"
+#include "libcore/base/warning.h"
 
 /* All zero at first. */
 struct cmd_file_reports {
@@ -18,13 +19,18 @@ __attribute__((format(printf, 3, 4))) void cmd_file_report(struct cmd_file_repor
 /* The same as a callback of es_warn_to(). */
 void cmd_file_report_warning(void *reports, const char *text);
 
+/* The same for a failure that concerns one file. The audience does not hear it, so the other files go on. */
+__attribute__((format(printf, 3, 4))) void cmd_file_failure(struct cmd_file_reports *r, enum es_warning w,
+                                                            const char *format, ...);
+
 void cmd_file_reports_end_round(struct cmd_file_reports *r);
 void cmd_file_reports_release(struct cmd_file_reports *r);
 
 /* Report why a file cannot be read, a doubtful verdict, and a record's fate, if there is anything to say. */
 void cmd_report_condition(struct cmd_file_reports *r, const struct cmd_log *log, uint64_t now_us);
 void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f);
-void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record, enum es_record_fate fate);
+void cmd_report_fate(struct cmd_file_reports *r, const struct es_file_record *record,
+                     const struct es_record_view *view);
 
 /* Reports a finished file that no longer begins with the text of its record. */
 void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, const struct es_file_record *record);

@@ -220,6 +220,34 @@ static uint64_t count_lines_above_rows(void *context, struct es_file *f) {
     return lines;
 }
 
+static struct es_input_mark mark_at(struct es_input *in, size_t index) {
+    in->begin = index;
+    es_input_advance(in, index);
+    return es_input_mark(in);
+}
+
+bool cmd_find_end_of_text(const struct cmd_survey *s, struct cmd_log *log, struct es_input_mark *mark) {
+    struct es_input in = {
+        .converter = {.encoding = log->encoding, .may_have_mark = true}, .has_hash = true, .line_ends = s->line_ends};
+    struct cmd_log_reader reader;
+
+    if (!cmd_log_open(&reader, log))
+        return false;
+    while (read_on(&reader, &in)) {
+        const char *end = memrchr(in.at + in.begin, '\n', in.end - in.begin);
+
+        if (end)
+            *mark = mark_at(&in, (size_t)(end + 1 - in.at));
+    }
+    const bool is_read = in.eof;
+
+    if (is_read && (log->file.last_line >= ES_LAST_LINE_IS_COMPLETE || log->is_compressed))
+        *mark = mark_at(&in, in.end);
+    es_input_release(&in);
+    cmd_log_close(&reader);
+    return is_read;
+}
+
 /* ---- comparing two files ---- */
 
 /* Returns how much could be read. */

@@ -25,6 +25,7 @@ struct cmd_log {
     int error;          /* an errno, if the file is unreadable or unsupported; `wrong` says why */
     char wrong[240];
     struct es_input_mark mark; /* the end of the imported text, as far as it was verified; bytes 0: none */
+    bool seems_repeated;       /* it is new, and would store imported text again */
     bool has_grown;            /* during the look */
 };
 

@@ -21,7 +21,7 @@ bool cmd_has_single_file(void) {
     const struct cmd_given *g = cmd_first("files");
 
     return g && !cmd_next(g) && !strpbrk(g->value, CMD_WILDCARDS) &&
-           !has_any_of("resume follow finished exclude dry-run");
+           !has_any_of("resume follow finished exclude dry-run reimport mark-read");
 }
 
 void cmd_open_single_file(void) {

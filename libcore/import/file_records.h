@@ -40,6 +40,7 @@ enum es_file_flag {
     ES_FILE_IS_IN_ARRAY = 16,   /* the imported text ends within a JSON array */
     ES_FILE_IS_PAST_ARRAY = 32, /* it includes the end of that array */
     ES_FILE_WAS_RENAMED = 64,   /* this very inode was seen to get another name */
+    ES_FILE_IS_REFUSED = 128,   /* it seems to repeat imported text, so `text` was only read, and nothing is imported */
 };
 
 /* The beginning of a text. */

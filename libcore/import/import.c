@@ -36,8 +36,9 @@ struct esdb_import {
     uint64_t title_end_ms; /* of the wait for the rows below a possible title; 0: it has not begun */
     struct es_resume resume;
     bool syncs_standard_input;
-    uint64_t durable_bytes;     /* of standard input */
-    struct es_file_import file; /* all NULL unless the input is one of several files */
+    bool *last_line_is_left_out; /* see es_import_watch_last_line(); may be NULL */
+    uint64_t durable_bytes;      /* of standard input */
+    struct es_file_import file;  /* all NULL unless the input is one of several files */
     enum es_file_state file_state;
     bool has_cut_line; /* see es_import_has_cut_line() */
     struct es_source_event source;
@@ -231,7 +232,11 @@ static void hold_back_unfinished(struct esdb_import *i) {
     in->eof = true;
     i->framer.ingest.scanned = 0;
     i->framer.skips_bad = false; /* what is left may be completed for a later run */
-    if (i->rc == 0 && es_input_drop_partial_line(in))
+    if (i->rc != 0 || !es_input_drop_partial_line(in))
+        return;
+    if (i->last_line_is_left_out)
+        *i->last_line_is_left_out = true;
+    else
         es_import_warn(&i->o, ES_WARN_INCOMPLETE_LINE,
                        "the last line has no line feed and was not imported; --resume imports it once it has one");
 }
@@ -583,6 +588,10 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
 
 void es_import_sync_standard_input(esdb_import *i) {
     i->syncs_standard_input = true;
+}
+
+void es_import_watch_last_line(esdb_import *i, bool *is_left_out) {
+    i->last_line_is_left_out = is_left_out;
 }
 
 bool es_import_has_stopped(esdb_import *i) {

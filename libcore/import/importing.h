@@ -39,6 +39,9 @@ void es_import_hint_at_deletion(esdb *db, const struct esdb_import_options *o, c
 /* Says that the input is a regular file on standard input, which is then synced before `resume` records a position in it. */
 void es_import_sync_standard_input(esdb_import *i);
 
+/* If `resume` leaves out a last line that has no line feed, the import sets *is_left_out instead of giving a note. */
+void es_import_watch_last_line(esdb_import *i, bool *is_left_out);
+
 /* Returns whether an event so far was older than the one before it, in an import that does not sort. */
 bool es_import_is_unsorted(esdb_import *i);
 

@@ -1,4 +1,5 @@
-/* stopped_imports.c: see stopped_imports.h. A file has the status as three digits, a space and the name. */
+/* stopped_imports.c: see stopped_imports.h. A file has the status as three digits, a space and the name. A NUL and
+ * the refusals may follow. */
 #include "libcore/ops/stopped_imports.h"
 
 #include <errno.h>
@@ -10,35 +11,44 @@
 
 #include "format/checksum.h"
 #include "format/text/compare.h"
+#include "libcore/base/buffer.h"
 #include "libcore/files/file_names.h"
 #include "libcore/files/handle.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
 #define NAME_AT 4
-#define TEXT_SIZE 264 /* the name is part of a stream's name */
+#define NOTE_MAX (64u << 20)
 
-/* Returns 0 or -errno. */
-static int read_note(const esdb *db, const char *file, char text[TEXT_SIZE]) {
+/* Leaves a NUL after the text. Returns 0 or -errno. */
+static int read_note(const esdb *db, const char *file, struct es_buffer *text) {
     int fd = es_openat(db->tables, file, O_RDONLY, 0);
-    const ssize_t len = fd < 0 ? fd : es_pread(fd, text, TEXT_SIZE - 1, 0);
+    const int rc = fd < 0 ? fd : es_read_all(fd, NOTE_MAX, text);
     es_close(&fd);
-    text[len > 0 ? len : 0] = '\0';
-    return len < 0 ? (int)len : 0;
+    if (rc == 0)
+        text->chars[text->len] = '\0';
+    return rc;
 }
 
-void es_import_note_status(const esdb *db, const char *name, int status) {
-    char file[ES_NAME_SIZE], was[TEXT_SIZE], now[TEXT_SIZE];
+void es_import_note_status(const esdb *db, const char *name, int status, struct esdb_text refusals) {
+    char file[ES_NAME_SIZE];
+    struct es_buffer was = {0}, now = {0};
     assert(status >= 0 && status <= 255);
     if (db->tables < 0)
         return;
     snprintf(file, sizeof file, ES_STOPPED_IMPORT_PREFIX "%016" PRIx64, fmt_checksum(name, strlen(name)));
-    snprintf(now, sizeof now, "%03d %s", status, name);
-    const int rc = read_note(db, file, was);
+    es_buffer_printf(&now, "%03d %s", status, name);
+    if (refusals.len > 0) {
+        es_buffer_add(&now, "", 1);
+        es_buffer_add_text(&now, refusals);
+    }
+    const int rc = read_note(db, file, &was);
     if (status == 0 && rc != -ENOENT)
         (void)es_unlinkat(db->tables, file);
-    else if (status != 0 && strcmp(was, now) != 0)
-        (void)es_create_file(db, db->tables, file, now, strlen(now));
+    else if (status != 0 && !now.failed && (rc != 0 || !fmt_text_equal(es_buffer_text(&was), es_buffer_text(&now))))
+        (void)es_create_file(db, db->tables, file, now.chars, now.len);
+    es_buffer_release(&was);
+    es_buffer_release(&now);
 }
 
 struct listing {
@@ -49,16 +59,22 @@ struct listing {
 
 static int visit(void *context, const char *file) {
     const struct listing *l = context;
-    char text[TEXT_SIZE];
+    struct es_buffer text = {0};
     struct stat st;
     if (!fmt_begins(file, ES_STOPPED_IMPORT_PREFIX) || !es_is_store_file("tables", file))
         return 0;
-    int rc = read_note(l->db, file, text);
+    int rc = read_note(l->db, file, &text);
     if (rc == 0)
         rc = es_fstatat_with_times(l->db->tables, file, &st);
-    if (rc == 0 && strlen(text) > NAME_AT)
-        l->fn(l->context, &(struct es_stopped_import){text + NAME_AT, file, (int)strtol(text, NULL, 10),
-                                                      (uint64_t)st.st_mtime * 1000000});
+    if (rc == 0 && strlen(text.chars) > NAME_AT) {
+        const size_t len = strlen(text.chars), rest_at = len + (len < text.len);
+        l->fn(l->context, &(struct es_stopped_import){text.chars + NAME_AT,
+                                                      file,
+                                                      (int)strtol(text.chars, NULL, 10),
+                                                      (uint64_t)st.st_mtime * 1000000,
+                                                      {text.chars + rest_at, text.len - rest_at}});
+    }
+    es_buffer_release(&text);
     return rc == -ENOENT ? 0 : rc; /* its import has just succeeded */
 }
 

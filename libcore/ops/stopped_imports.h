@@ -8,8 +8,9 @@
 #include "libcore/esdb.h"
 
 /* Records the exit status of the import with that name for --resume; 0: it works. Writes only if that is news, and ignores
- * failures, which must not hide the import's own. */
-void es_import_note_status(const esdb *db, const char *name, int status);
+ * failures, which must not hide the import's own. `refusals` is empty, or has strings that each end in NUL: the working
+ * directory, the arguments of esdb-append, and the paths of the files that are refused. */
+void es_import_note_status(const esdb *db, const char *name, int status, struct esdb_text refusals);
 
 /* The texts are valid during the call. */
 struct es_stopped_import {
@@ -17,6 +18,7 @@ struct es_stopped_import {
     const char *file; /* in tables/ */
     int status;
     uint64_t since_us;
+    struct esdb_text refusals; /* a NUL follows, even if the file is damaged */
 };
 
 typedef void (*es_on_stopped_import)(void *context, const struct es_stopped_import *import);

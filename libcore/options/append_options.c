@@ -132,6 +132,8 @@ static const struct es_option file_options[] = {
      .other_names = "--input --from-file --glob -i -f"},
     {0, "exclude", "PATTERN", .help = "leave out files with this name; with a slash, with this path; repeatable"},
     {0, "finished", NULL, .help = "the files are complete and never rotated: import each path once and whole"},
+    {0, "reimport", "FILE", .help = "import this refused file whole, although it seems to repeat text; repeatable"},
+    {0, "mark-read", "FILE", .help = "skip the present text of this refused file, and import what follows; repeatable"},
     {0, "follow", NULL, "keep running, and import what is added to them", .other_names = "--watch --tail -f"},
     {0, "dry-run", NULL, "only list the files, with what the next run would do and why",
      .other_names = "--simulate -n"},

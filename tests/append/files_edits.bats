@@ -10,10 +10,11 @@ setup() {
     mkdir logs
 }
 
-# assert_warns_once FILE: the next import warns that it has changed, and the one after that is silent.
-assert_warns_once() {
-    run -0 import 'logs/*'
-    assert_output --regexp "^esdb-append: warning: $1 has changed[^[]*\[file-identity\]$"
+# assert_refused FILE: the next import says that it has changed, and refuses it until it is marked as read.
+assert_refused() {
+    run -9 import 'logs/*'
+    assert_line "esdb-append: $1 has changed within the text that was imported"
+    run_advice --mark-read
     assert_silent import 'logs/*'
 }
 
@@ -25,14 +26,14 @@ rotate() {
     done
 }
 
-@test "a file that was edited and then rotated gets a warning, while the oldest one leaves in silence" {
+@test "a file that was edited and then rotated is refused, while the oldest one leaves in silence" {
     aged '4 hours' logs/app.log.1 a
     aged '3 hours' logs/app.log b
     import 'logs/*'
     sed -i s/a/A/ logs/app.log.1
     rotate app.log.1 app.log.2 app.log app.log.1
     aged '2 hours' logs/app.log c
-    assert_warns_once logs/app.log.2
+    assert_refused logs/app.log.2
     rotate app.log.1 app.log.2 app.log app.log.1
     aged '1 hour' logs/app.log d
     rotate app.log.1 app.log.2 app.log app.log.1
@@ -53,15 +54,15 @@ rotate() {
     assert_silent import 'logs/*'
 }
 
-@test "a file with a date that was edited and then compressed gets a warning" {
+@test "a file with a date that was edited and then compressed is refused" {
     aged '2 hours' logs/app.log-20240305 a b
     import 'logs/*'
     sed -i s/a/A/ logs/app.log-20240305
     gzip logs/app.log-20240305
-    assert_warns_once logs/app.log-20240305.gz
+    assert_refused logs/app.log-20240305.gz
 }
 
-@test "a renamed file that is edited while the new log is still empty gets a warning" {
+@test "a renamed file that is edited while the new log is still empty is refused" {
     need_birth_times
     aged '2 hours' logs/app.log a b
     import 'logs/*'
@@ -69,7 +70,7 @@ rotate() {
     touch logs/app.log
     import 'logs/*'
     printf 'A\nb\n' >logs/app.log.1
-    assert_warns_once logs/app.log.1
+    assert_refused logs/app.log.1
 }
 
 @test "a quiet log that keeps one old file is rotated in silence" {
@@ -83,20 +84,20 @@ rotate() {
     done
 }
 
-@test "a log that an editor has replaced, keeping a backup, gets a warning" {
+@test "a log that an editor has replaced, keeping a backup, is refused" {
     aged '2 hours' logs/app.log a b
     import 'logs/*'
     rotate app.log app.log~
     aged '1 hour' logs/app.log A b
-    assert_warns_once logs/app.log
+    assert_refused logs/app.log
 }
 
-@test "an editor's backup of a log that has only grown gets a warning" {
+@test "an editor's backup of a log that has only grown is refused" {
     aged '2 hours' logs/app.log a b
     import 'logs/*'
     cp logs/app.log logs/app.log~
     echo c >>logs/app.log
-    run -0 import 'logs/*'
-    assert_output --regexp 'logs/app\.log~ is imported as a file of its own; if it is a copy of logs/app\.log,'
-    assert_silent import 'logs/*'
+    run -9 import 'logs/*'
+    assert_line 'esdb-append: logs/app.log~ begins with the same text as logs/app.log'
+    has a b c
 }

@@ -68,17 +68,17 @@ import_json() {
     run -2 esdb-append --finished --resume app app </dev/null
 }
 
-@test "a file that was renamed or compressed is another file, with a warning" {
+@test "a file that was renamed or compressed is refused, unless the doubt is accepted" {
     echo a >in/1
     echo b >in/2
     import 'in/*' --finished
     mv in/1 in/3
     gzip in/2
-    run -9 import 'in/*' --finished --strict
+    run -9 import 'in/*' --finished
+    assert_line --regexp 'in/3 .* in/1$'
+    assert_line --regexp 'in/2\.gz .* in/2$'
     has a b
-    run -0 import 'in/*' --finished
-    assert_line --regexp 'in/3 .* in/1.*\[file-identity\]'
-    assert_line --regexp 'in/2\.gz .* in/2.*\[file-identity\]'
+    assert_silent import 'in/*' --finished --no-warn file-identity
     has a b b a
 }
 
@@ -104,20 +104,23 @@ import_json() {
     has a b
 }
 
-@test "a file without any line feed after its header gets the warning too, if it has the same text" {
+@test "a file without any line feed after its header is refused too, if it has the same text" {
     printf '[{"n":1},{"n":2}]' >in/a.json
     printf '[{"n":3}]' >in/b.json
     import_json
     gzip in/a.json
     rm in/b.json
     printf '[{"n":4}]' | gzip >in/b.json.gz
-    run -0 import_json
-    assert_output --regexp '^[^;]* in/a\.json\.gz .* in/a\.json;[^;]*\[file-identity\]$'
-    has 1 2 3 1 2 4
+    run -9 import_json
+    assert_line --regexp 'in/a\.json\.gz .* in/a\.json$'
+    has 1 2 3 4
+    run_advice --mark-read
+    assert_silent import_json
+    has 1 2 3 4
     printf 'id\n1' >a.csv
     esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
     gzip a.csv
-    run -0 esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
+    run -9 esdb-append -q --csv -t Row --resume rows --files 'a.*' --finished rows
     assert_output --partial '[file-identity]'
 }
 

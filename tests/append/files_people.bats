@@ -102,20 +102,20 @@ is_changed_since_write() {
     assert_equal "$(esdb-read rows --count)" 2
 }
 
-@test "a corrected table of an earlier day gets a warning, once, and --strict refuses it" {
+@test "a corrected table of an earlier day is refused" {
     aged '2 days' in/sales-2024-03-01.csv id,total 1,10 2,20
     aged '1 day' in/sales-2024-03-02.csv id,total 3,10
     import_tables
     sed -i s/1,10/1,11/ in/sales-2024-03-01.csv
-    run -9 import_tables --strict
-    assert_output --partial 'the import has stopped before it wrote anything that these warnings concern'
+    run -9 import_tables
+    assert_output --regexp 'in/sales-2024-03-01\.csv has changed.*\[file-identity\]'
     assert_equal "$(esdb-read rows --count)" 3
-    run -0 import_tables
-    assert_output --regexp 'in/sales-2024-03-01\.csv has changed.*\[file-identity\]$'
+    run_advice --reimport
+    assert_equal "$(esdb-read rows --count)" 5
     assert_silent import_tables
 }
 
-@test "a file that begins like one that has just gone gets a warning, unless only a header is alike" {
+@test "a file that begins like one that has just gone is refused, unless only a header is alike" {
     aged '1 day' in/north.csv id,total 1,10 2,20
     import_tables
     rm in/north.csv
@@ -123,8 +123,8 @@ is_changed_since_write() {
     assert_silent import_tables
     rm in/south.csv
     aged '1 minute' in/west.csv id,total 3,10 4,21
-    run -0 import_tables
-    assert_output --regexp 'in/west\.csv .* in/south\.csv.*\[file-identity\]$'
+    run -9 import_tables
+    assert_output --regexp 'in/west\.csv .* in/south\.csv.*\[file-identity\]'
 }
 
 @test "an unchanged table with another date is imported in silence" {
@@ -142,7 +142,7 @@ is_changed_since_write() {
     mkdir in
     printf 'id\n1\n2' >in/north.csv
     touch -d '2 minutes ago' in/north.csv
-    run -0 import_tables
+    run -9 import_tables
     assert_output --regexp 'in/north\.csv: .*--finished'
     assert_silent import_tables --finished
     assert_equal "$(esdb-read rows --count)" 2
@@ -244,7 +244,7 @@ is_changed_since_write() {
     has ab
 }
 
-@test "a log whose first line was corrected in place before its rotation gets a warning" {
+@test "a log whose first line was corrected in place before its rotation is refused" {
     need_birth_times
     aged '3 hours' logs/app.log.1 a b
     aged '2 hours' logs/app.log c
@@ -253,8 +253,9 @@ is_changed_since_write() {
     mv logs/app.log.1 logs/app.log.2
     mv logs/app.log logs/app.log.1
     aged '1 hour' logs/app.log d
-    run -0 import 'logs/*'
-    assert_output --regexp 'logs/app\.log\.2 has changed.*\[file-identity\]$'
+    run -9 import 'logs/*'
+    assert_output --regexp 'logs/app\.log\.2 has changed.*\[file-identity\]'
+    run_advice --mark-read
     assert_silent import 'logs/*'
 }
 
@@ -287,6 +288,10 @@ is_changed_since_write() {
     background esdb-append -q --lines -t Line --resume app --files app.log --follow app 2>err
     wait_for 30 has {1..3000}
     printf 9 | dd of=app.log bs=1 seek="$(seq 1499 | wc -c)" conv=notrunc status=none
-    wait_for 30 has {1..3000} {1..1499} 9500 {1501..3000}
+    wait_for 30 grep -q -e --mark-read err
     assert grep -q 'app.log has changed' err
+    output=$(<err)
+    run_advice --mark-read
+    echo 3001 >>app.log
+    wait_for 30 has {1..3001}
 }

@@ -145,23 +145,21 @@ with open("worker-1.log", "a", buffering=1) as log:
     has Mon Tue Wed Thu Fri Sat Sun 'next week'
 }
 
-@test "the last rows of old tables that lack a line feed are reported once, also with -q" {
+@test "the last rows of old tables that lack a line feed fail each run, also with -q" {
     printf 'id,town\n1,Ash\n2,Birch' >north.csv
     printf 'id,town\n3,Cedar\n4,Dale' >south.csv
     touch -d '40 days ago' north.csv south.csv
-    run -0 import_tables
+    run -9 import_tables
+    run -9 import_tables
     assert_line --regexp 'north\.csv.*line feed'
     assert_line --regexp 'south\.csv.*line feed'
-    assert_silent import_tables
     assert_equal "$(esdb-read rows --jq .data.town | xargs)" 'Ash Cedar'
 }
 
-@test "--on-error=skip gets past a table that has a title" {
+@test "an import gets past a table that has a title" {
     aged '1 hour' first.csv 'Weekly report' '' id,town 1,Ash
     printf 'id,town\n2,Birch\n' >second.csv
     run -8 import_tables
-    assert_output --partial --on-error
-    run import_tables --on-error=skip
     assert_output --partial first.csv
     assert_equal "$(esdb-read rows --jq .data.town | xargs)" Birch
 }

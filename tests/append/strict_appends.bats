@@ -50,7 +50,7 @@ refuses() {
     local import=(esdb-append -q --strict --resume logs --files '*.log' --lines --batch 1 -t A s)
     printf 'good\nbad \xff\nlast\n' >a.log
     run -9 "${import[@]}"
-    run -9 unless_it_hangs "${import[@]}" --follow
+    run -9 "${import[@]}"
     assert_equal "$(stored)" 1
     assert_empty_stdout "${import[@]}" --no-warn input-format
     assert_equal "$(stored)" 3

@@ -224,7 +224,7 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
     gives '{"a":1,"b":"x\ry"}' 'sep=:\ra:b\r1:"x\ry"\r'
     gives '{"a":1,"b":2}' '1%\r2%\r3%\rdone\na,b\n1,2\n' --header-line 2
     refuses 'line endings' 'a\rb,c\n1,2\n'
-    refuses '--finished reads them.*leaves the rest of this file out' 'a,b\r1,2\r' --resume r --files in
+    refuses '--finished reads them' 'a,b\r1,2\r' --resume r --files in
     gives '{"a":1,"b":2}' 'a,b\r1,2\r' --resume r --finished --files in
     refuses 'line endings' 'a,b\r1,2\r' --quotes loose
     refuses 'line 2, .*name the --separator' 'a;b\r1;x,"y\r2;z\r' --ragged

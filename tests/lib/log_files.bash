@@ -20,3 +20,11 @@ aged() {
 need_birth_times() {
     [ "$(stat -c %W .)" -gt 0 ] || skip 'the file system does not say when a file was created'
 }
+
+# run_advice OPTION: runs the command with that option, as the last `run` has printed it.
+# shellcheck disable=SC2154 # set by run
+run_advice() {
+    local command
+    command=$(sed -n "s/.* run: \(esdb-append $1=\)/\1/p" <<<"$output")
+    [ -n "$command" ] && bash -c "$command"
+}

@@ -11,6 +11,7 @@ import subprocess
 from world import CORRECTION, SECOND, Log, Text, World
 
 INCOMPLETE = 9  # the exit status that reports a loss
+REFUSALS = 'seems to repeat imported text', 'still has no line feed'  # they have that status too
 
 
 class Fault(Exception):
@@ -101,6 +102,7 @@ class Verdict:
     # ---- while the importer runs ----
 
     def texts_named(self, message: str) -> list[Text]:
+        message = message.partition(' run: ')[0]  # an advised command has the patterns of all logs
         words = {re.sub(r'.*/(?=logs[/-])', '', word).rstrip('.') for word in re.findall(r'[\w.@/-]+', message)}
         return [text for log in self.world.logs for text in log.texts
                 if any(path in words or os.path.basename(path) in words for path in text.paths)]
@@ -121,8 +123,9 @@ class Verdict:
         logs = [text.log for message in messages for text in self.texts_named(message)] or self.world.logs
         if status != INCOMPLETE or self.is_lenient or not self.judges_messages:
             return
-        self.world.counts['reports of loss'] += 1
-        if not any(log.may_be_lost or log.may_be_cut or log.garbage for log in logs):
+        refuses = any(refusal in message for refusal in REFUSALS for message in messages)
+        self.world.counts['runs with a refusal' if refuses else 'reports of loss'] += 1
+        if not any(log.may_be_lost or log.may_be_cut or log.garbage or refuses and log.oddities for log in logs):
             raise Fault('false report of loss', ' | '.join(messages), logs[0])
 
     def settle(self, watch: tuple[int, dict[Text, int]]) -> None:

@@ -138,7 +138,7 @@ static void take_over(struct es_look *look, struct es_file *f, struct es_file *c
  *   longer             not written since     its continuation, if both were fetched: a mirror keeps what was renamed
  *   shorter or equal   not written since     a copy, until it changes
  *   otherwise, if the common text is long    the shorter of the two is a copy
- *   otherwise                                a copy, or a file with only a greeting: it is imported, with a warning */
+ *   otherwise                                a copy, or a file with only a greeting: it is in doubt */
 static bool judge_beside_current(struct es_look *look, struct es_file *f, struct es_file *current) {
     struct pair p = compare(look, f, current);
     bool is_written_since = current->status.modified_us >= f->status.modified_us,

@@ -45,9 +45,9 @@ enum es_file_doubt {
     ES_DOUBT_FOR_NOW,   /* it is taken for a copy, which will be certain if its original is truncated soon */
     ES_DOUBT_WAITS,     /* it is not imported yet, since it may be the beginning of what was at `other_path` */
     ES_DOUBT_COPY,      /* it is taken for a copy of `other_path` */
-    ES_DOUBT_SEPARATE,  /* it is imported, although it has the text of `other_path` */
+    ES_DOUBT_SEPARATE,  /* it is new, although it has the text of `other_path` */
     ES_DOUBT_CONTINUES, /* it is taken for the file that was at `other_path` */
-    ES_DOUBT_REPEATS,   /* it is imported from its first byte, although it begins like what was at `other_path` */
+    ES_DOUBT_REPEATS,   /* it is new, although it begins like what was at `other_path` */
 };
 
 enum es_last_line {

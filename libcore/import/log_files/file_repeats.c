@@ -1,5 +1,5 @@
 /* file_repeats.c: the net under all other rules. A file that is imported from its first byte, although it begins like a known
- * file that has just gone, shrunk or been replaced, gets a warning. This changes no verdict. */
+ * file that has just gone, shrunk or been replaced, is in doubt. This changes no verdict. */
 #include "libcore/import/log_files/file_rules.h"
 
 /* Returns how many lines the two texts are known to share at their beginnings. */
