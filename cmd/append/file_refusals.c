@@ -71,6 +71,28 @@ static bool share_only_first_line(const struct es_look *look, struct es_file *f,
            (has_only_first_line(look, f) || has_only_first_line(look, other));
 }
 
+static bool is_path_taken(const struct es_look *look, const char *path) {
+    for (size_t i = 0; i < look->count; i++)
+        if (strcmp(look->files[i]->path, path) == 0)
+            return true;
+    return false;
+}
+
+/* Logs of one program begin alike. That says little if the other log is still in its place, or differs from its second line on. */
+static bool only_begins_like_other_log(const struct es_look *look, const struct es_file *f) {
+    for (size_t k = 0; k < look->records->count && !look->has_finished_files; k++) {
+        const struct es_file_record *r = &look->records->at[k];
+        const struct es_checkpoints *own = &f->start.text.checkpoints, *known = &r->text.checkpoints;
+
+        if (r->path != f->other_path)
+            continue;
+        if (look->views[k].series == f->series || es_file_is_same(&f->status, &r->status))
+            return false;
+        return is_path_taken(look, r->path) || (known->count > 1 && (own->count < 2 || own->at[1] != known->at[1]));
+    }
+    return false;
+}
+
 /* Of two files with the same text, the one that continues no record would store it again. */
 void cmd_find_repeated_files(const struct es_look *look) {
     for (size_t i = 0; i < look->count; i++) {
@@ -80,7 +102,7 @@ void cmd_find_repeated_files(const struct es_look *look) {
             continue;
         struct es_file *other = f->doubt == ES_DOUBT_SEPARATE ? find_other(look, f) : NULL;
 
-        if (share_only_first_line(look, f, other))
+        if (f->doubt == ES_DOUBT_REPEATS ? only_begins_like_other_log(look, f) : share_only_first_line(look, f, other))
             continue;
         if (!begins_at_first_byte(look, f) && other && begins_at_first_byte(look, other)) {
             f->doubt = ES_DOUBT_NONE;

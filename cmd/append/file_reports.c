@@ -141,6 +141,11 @@ void cmd_report_doubt(struct cmd_file_reports *r, const struct es_file *f) {
                 "%s is taken for the file that was at %s, since it begins with the text imported from there; "
                 "that text is not imported again",
                 f->path, f->other_path);
+    else if (f->doubt == ES_DOUBT_REPEATS)
+        es_warn(ES_WARN_FILE_IDENTITY,
+                "%s is imported from its beginning, although it begins like the file that was at %s; if it is that "
+                "file, the lines that both have are stored twice",
+                f->path, f->other_path);
 }
 
 void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, const struct es_file_record *record) {

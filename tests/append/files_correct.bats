@@ -171,3 +171,12 @@ BANNER=('Server 2.1' 'Copyright Example Ltd' 'listening on port 80')
     done
     has "${BANNER[@]}" "${BANNER[@]}" "${BANNER[@]}"
 }
+
+@test "a job's log is removed as the next one begins with the same line" {
+    aged '2 hours' logs/first/job.log started a
+    import_all
+    rm -r logs/first
+    aged '1 hour' logs/second/job.log started b
+    import_all
+    has started a started b
+}

@@ -61,6 +61,15 @@ edit_old_file() {
     has one secret three four five
 }
 
+@test "a new log with the same banner is imported while an edited one is refused" {
+    aged '2 hours' a.log Server 2.1 secret
+    import '*.log'
+    sed -i s/secret/x/ a.log
+    aged '1 hour' b.log Server 2.1 b
+    run -9 import '*.log'
+    has Server 2.1 secret Server 2.1 b
+}
+
 @test "a short copy of a log that goes on is not stored twice" {
     aged '1 hour' app.log a b
     import 'app.log*'

@@ -116,6 +116,9 @@ class Verdict:
         is_judged = self.judges_messages and not self.is_lenient
         if is_judged and not any(log.may_be_lost or log.may_be_cut or log.oddities for log in logs):
             raise Fault('needless message', message, logs[0] if texts else None)
+        if 'begins like the file' in message or 'begins with the same text as' in message:
+            for text in texts:  # the refusal that follows names only one of the two
+                text.log.oddities.add('a beginning like that of a file which deserves a message')
 
     def judge_status(self, status: int, messages: list[str]) -> None:
         if status != 0 and not messages:
