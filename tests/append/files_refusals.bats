@@ -159,6 +159,21 @@ edit_old_file() {
     rows_are 5
 }
 
+@test "a table without a header, or with an unclear number, does not keep the others waiting" {
+    printf '1,Ann\n2,Bob\n' >1.csv
+    printf 'id;total\n1;1.250\n' >2.csv
+    printf 'id,name\n3,Cy\n' >3.csv
+    run ! import_rows --finished --files '*.csv'
+    assert_output --regexp '1\.csv.*2\.csv'
+    rows_are 1
+    background esdb-append -q --csv -t Row --resume rows --files '*.csv' --follow rows 2>err
+    for n in 2 3; do
+        echo 4,Di >>3.csv
+        wait_for 30 rows_are "$n"
+    done
+    assert_equal "$(sort err | uniq -d)" ''
+}
+
 @test "a file that is refused after some of its frames is continued from there" {
     { echo n,m && seq -f '%g,1' 50000 && echo x,1; } >1.csv
     printf 'n,m\n2,2\n' >2.csv
