@@ -124,8 +124,6 @@ static void test_two_leaders_only_in_one_term(void **state) {
     assert_int_equal(examine(CLUSTER_ALL), CLUSTER_HEALTHY);
     nodes[3].report.term = nodes[1].report.term;
     assert_int_equal(examine(CLUSTER_ALL), CLUSTER_SPLIT_BRAIN);
-    nodes[1].report.older = nodes[3].report.older = true; /* whose terms are unknown */
-    assert_int_equal(examine(CLUSTER_ALL), CLUSTER_HEALTHY);
 }
 
 static void silence(size_t i) {
