@@ -26,8 +26,10 @@ heard_by() {
     local -A expected=([everybody]='1 1 1 9' [strict]='1 0 1 9' [person]='1 0 0 0' [nobody]='0 0 0 0')
     local store seen
     for store in "$ESDB_STORE" "$URL"; do
-        at_terminal "${@:3}" -S "$store" >terminal || [ $? = 9 ]
-        "${@:3}" -S "$store" >/dev/null 2>script || [ $? = 9 ]
+        local with=0 without=0
+        at_terminal "${@:3}" -S "$store" >terminal || with=$?
+        "${@:3}" -S "$store" >/dev/null 2>script || without=$?
+        assert_regex "$with $without" '^(0 0|9 9)$'
         run --separate-stderr "${@:3}" -S "$store" --strict
         printf %s "$stderr" >strict
         seen="$(grep -hcF -e "$2" terminal script strict | xargs) $status" || true
@@ -73,16 +75,16 @@ heard_by() {
     heard_by nobody esdb esdb-read web --select '.logged_us > 0' --log-time .data.at --sum 1
 }
 
-@test "a person and --strict are told if a range from a day to the same day leaves events out" {
+@test "everybody is told if a range from a day to the same day leaves events out" {
     requests
-    heard_by strict '--until 2024-03-05T23:59:59.999999' esdb-read web "${DAY[@]}"
-    heard_by strict 'left out' esdb-fold web --count true "${DAY[@]}" --log-time .data.at
+    heard_by everybody '--until 2024-03-05T23:59:59.999999' esdb-read web "${DAY[@]}"
+    heard_by everybody 'left out' esdb-fold web --count true "${DAY[@]}" --log-time .data.at
     heard_by nobody esdb esdb-read web "${DAY[@]}" --log-time .data.day
     heard_by nobody esdb esdb-read web "${DAY[@]}" --select '.data.ms > 999'
     expect 409 GET '/streams/web?since=2024-03-05&until=2024-03-05&strict'
     assert_output --partial 'until=2024-03-05T23'
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
-    heard_by strict 'left out' esdb-read web -t error "${DAY[@]}" --with-archive
+    heard_by everybody 'left out' esdb-read web -t error "${DAY[@]}" --with-archive
 }
 
 @test "a person and --strict are told if a range reaches removed events that could change the answer" {
@@ -198,7 +200,7 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     heard_by strict 'other-1: retention' esdb-read --all --since 2024-03-01 --with-archive
 }
 
-@test "a person and --strict are told of dates in the wrong order, and of a repeated hour" {
+@test "everybody is told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
     heard_by everybody '[text-order]' esdb-read bank --select '.data >= "15/08/2024"'
@@ -209,7 +211,7 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     start_server
     printf '2024-10-27 02:30:00 %s\n' a b | esdb-append -q --lines -t Line bare
     printf '2024-10-27 02:30:00 %s\n' CEST CET | esdb-append -q --lines -t Line zoned
-    heard_by strict '[time-zone]' esdb-read bare --log-time .data --since 2024-10-27T02:00+01:00
+    heard_by everybody '[time-zone]' esdb-read bare --log-time .data --since 2024-10-27T02:00+01:00
     heard_by nobody esdb esdb-read zoned --log-time .data --since 2024-10-27T02:00+01:00
     heard_by nobody esdb esdb-read bare --log-time .data --since 2024-10-27
 }
