@@ -28,13 +28,20 @@ each_form() {
     each_form 1 delivers 8 0,2,4 --select '.data.n > 0'
     assert_regex "$stderr" '--no-warn text-order accepts it'
     each_form 2 delivers 8 0,2,4 --select '.data.n < 9' --upcast
-    for name in a1 g1 e1 a2; do assert_equal "$name $(parked $name)" "$name 1,3"; done
+    for name in a1 g1 e1; do assert_equal "$name $(parked $name)" "$name 1,3"; done
+    assert_equal "$(parked a2)" 3
     esdb-sub parked retry --every a1
     delivers 0 1,3 --name a1 --once --select '.data.n > 0' --no-warn text-order
     each_form 3 delivers 0 0,1,2,3,4 --select '.data.n > 0' --no-warn text-order
     assert_equal "$stderr" ''
     start_server
     each_form 4 delivers 8 0,2,4 --select '.data.n > 0' -S "$URL"
+}
+
+@test "an empty cell or a dash that is left out is neither reported nor parked" {
+    add 1 '"-"' 3 '""' 500
+    each_form 1 delivers 0 0,2 --select '.data.n >= 1 and .data.n <= 100'
+    assert_equal "$(parked a1)" ''
 }
 
 @test "a follower without an end names each such event, and goes on" {

@@ -35,7 +35,7 @@ each_form() {
 }
 
 @test "a follower without an end stops, also at an event that it would not deliver" {
-    add 1 '"-"'
+    add 1 '"7"'
     for form in '--from start' '--from start --exec -- cat' '--name a' '--name e --exec -- cat'; do
         delivers 9 0 --select '.data.n < 5' $form
     done

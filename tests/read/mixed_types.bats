@@ -42,9 +42,26 @@ counts() {
     counts 1 --select '.data.size > 100' -n 1
 }
 
+@test "an empty cell or a dash is a failure only if it counts" {
+    printf 'size\n5\n""\n-\nn/a\n200\n' | esdb-append -q --csv -t Row web
+    for selector in '.data.size < 100' '.data.size >= 1 and .data.size <= 100' '.data.size > 100 and .data.size < 1000' \
+        '.data.size > 100 | not' 'any(.data.size, 200; . < 100)'; do
+        counts 1 -t Row --select "$selector"
+    done
+    run -0 esdb-read web -t Row --sum '.data.size < 100' --strict
+    run -0 esdb-fold web -t Row --count '.data.size < 100' --strict
+    for selector in '.data.size > 100' '.data.size < 1 or .data.size > 100' '.data.size < 100 | not' \
+        '(.data.size > 100 | not) or "50" < 10'; do
+        run -9 esdb-read web -t Row --select "$selector" --count
+    done
+    run -9 esdb-read web -t Row --count-by 'if .data.size < 100 then "small" else "large" end'
+    echo '{"data":{"size":"$50"}}' | esdb-append -q -t Price web
+    run -9 esdb-read web -t Price --select '.data.size < 100' --count
+}
+
 @test "threads that read ahead warn of the same events as one thread" {
     seq 60000 | sed 's/.*/{"data":{"size":&}}/' >lines
-    sed '30000s/30000/"-"/' lines | esdb-append -q -t Request other
+    sed '30000s/30000/"7"/' lines | esdb-append -q -t Request other
     esdb-append -q -t Request web <lines
     for threads in 1 4; do
         run -9 esdb-read --all --from 4 --select '.data.size < 0' --count --threads $threads

@@ -16,7 +16,8 @@ struct es_run {
     size_t node_count; /* each may read each of their outputs */
     unsigned depth;    /* of the values that `..` is inside */
     struct es_mixed_types mixed_types;
-    bool has_ordered_null; /* against a number */
+    struct es_mixed_types left_out; /* a word that has made the current condition false */
+    bool has_ordered_null;          /* against a number */
     struct es_data_members data;
     struct es_value variable[ES_SLOTS_MAX];
 };

@@ -19,24 +19,43 @@ static struct esdb_text text_of(const struct es_value *string) {
     return string->stored ? fmt_json_body(string->text) : string->text;
 }
 
+/* A word may still be forgotten, so it must not hide another doubt. */
+static bool is_settled(const struct es_mixed_types *t) {
+    return t->is_found && t->kind != ES_MIXED_ORDERED_WORD;
+}
+
+void es_mixed_types_forget_word(struct es_mixed_types *t) {
+    t->is_found = is_settled(t);
+}
+
+/* Spaces, signs and symbols of currencies may come before the first digit. */
+static bool begins_like_number(struct esdb_text text) {
+    for (size_t i = 0; i < text.len && ((text.at[i] | 0x20) < 'a' || (text.at[i] | 0x20) > 'z'); i++)
+        if (fmt_is_digit(text.at[i]))
+            return true;
+    return false;
+}
+
 void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
                                const struct esdb_event *e) {
-    if (!t->is_found && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)))
+    if (!is_settled(t) && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)))
         note(t, ES_MIXED_DATES, text_of(a), e);
 }
 
-void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
-                         const struct es_value *number, const struct esdb_event *e) {
+void es_mixed_types_note(struct es_mixed_types *t, struct es_mixed_types *left_out, const struct es_value *other,
+                         unsigned orders, const struct es_value *number, const struct esdb_event *e) {
     const bool is_ordering = orders != ES_COMPARE_EQ && orders != ES_COMPARE_NE;
     char room[ES_NUMBER_ROOM];
-    if (t->is_found)
+    if (is_settled(t))
         return;
     if (other->kind == ES_NULL && is_ordering && (orders & ES_COMPARE_LT) && e && es_event_is_parsed(e))
         note(t, ES_MIXED_SMALL_NULL, FMT_TEXT(""), e);
     if (other->kind != ES_STRING || !other->text.at)
         return;
     const struct esdb_text text = text_of(other);
-    if (is_ordering)
+    if (is_ordering && !begins_like_number(text))
+        note(orders & ES_COMPARE_GT ? t : left_out, ES_MIXED_ORDERED_WORD, text, e);
+    else if (is_ordering)
         note(t, ES_MIXED_ORDERED_TEXT, text, e);
     else if (fmt_text_equal(text, es_value_number_text(number, room)))
         note(t, ES_MIXED_QUOTED_NUMBER, text, e);
@@ -64,7 +83,7 @@ static void warn_of_ordered_text(const struct es_mixed_types *t) {
 }
 
 void es_mixed_types_warn(const struct es_mixed_types *t) {
-    if (t->kind == ES_MIXED_ORDERED_TEXT)
+    if (t->kind == ES_MIXED_ORDERED_TEXT || t->kind == ES_MIXED_ORDERED_WORD)
         warn_of_ordered_text(t);
     else if (t->kind == ES_MIXED_DATES)
         es_failure_once(ES_WARN_TEXT_ORDER,

@@ -9,20 +9,29 @@
 struct es_mixed_types {
     bool has_ordered_null; /* against a number, in the last evaluation */
     bool is_found;         /* false: the rest is not set */
-    enum { ES_MIXED_ORDERED_TEXT, ES_MIXED_QUOTED_NUMBER, ES_MIXED_SMALL_NULL, ES_MIXED_DATES } kind;
+    enum {
+        ES_MIXED_ORDERED_TEXT,
+        ES_MIXED_ORDERED_WORD, /* text that does not begin like a number, such as "-" or an empty cell */
+        ES_MIXED_QUOTED_NUMBER,
+        ES_MIXED_SMALL_NULL,
+        ES_MIXED_DATES,
+    } kind;
     char beginning[40]; /* of the text */
     uint64_t position;
 };
 
 /* Notes a comparison of `other` with a number in this event, if it is doubtful and none is noted yet. `orders` has the
  * ES_COMPARE_... for which it holds, with `other` on the left. Null is doubtful only in a parsed line, where the user did not
- * write it. */
-void es_mixed_types_note(struct es_mixed_types *t, const struct es_value *other, unsigned orders,
-                         const struct es_value *number, const struct esdb_event *e);
+ * write it. A word for which the comparison does not hold is rightly left out, and is noted in `left_out` instead. */
+void es_mixed_types_note(struct es_mixed_types *t, struct es_mixed_types *left_out, const struct es_value *other,
+                         unsigned orders, const struct es_value *number, const struct esdb_event *e);
 
 /* The same for two strings that are ordered, if they are dates. If it is unknown which field is the day, either reading counts. */
 void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
                                const struct esdb_event *e);
+
+/* Call it if the event does not count, which is right for a word. */
+void es_mixed_types_forget_word(struct es_mixed_types *t);
 
 /* Returns whether a text could be the spelling of a number. A search for it must then find that number too. */
 bool es_may_spell_number(struct esdb_text text);

@@ -82,8 +82,14 @@ static void note_mixed_types(struct es_run *r, const struct es_value *a, unsigne
         note_mixed_types(r, b, mirror(orders), a);
     if (b->kind != ES_NUMBER)
         return;
-    es_mixed_types_note(&r->mixed_types, a, orders, b, r->event);
+    es_mixed_types_note(&r->mixed_types, &r->left_out, a, orders, b, r->event);
     r->has_ordered_null |= a->kind == ES_NULL && orders != ES_COMPARE_EQ && orders != ES_COMPARE_NE;
+}
+
+/* `not` and `else` take what a condition has left out, so a word among that counts after all. */
+static void take_left_out(struct es_run *r) {
+    if (r->left_out.is_found && !r->mixed_types.is_found)
+        r->mixed_types = r->left_out;
 }
 
 static enum es_kind is_in(struct es_run *r, const struct es_node *n, const struct es_value *v) {
@@ -135,6 +141,8 @@ static void call_builtin(struct es_run *r, const struct es_node *n, struct es_va
 static void call(struct es_run *r, const struct es_node *n, struct es_value *v) {
     if (n->kind == ES_NODE_NOT) {
         v->kind = es_kind_of_bool(es_is_false_or_null(v->kind));
+        if (v->kind == ES_TRUE)
+            take_left_out(r);
     } else if (n->kind == ES_NODE_TYPE) {
         *v = type_of(v);
     } else if (n->kind == ES_NODE_LENGTH) {
@@ -164,6 +172,7 @@ static enum es_kind truth(struct es_run *r, const struct es_node *n, const struc
     struct es_value v;
     char *mark = r->room.at;
 
+    r->left_out.is_found = false;
     es_eval(r, n, input, &v);
     r->room.at = mark;
     return es_is_value(v.kind) ? es_kind_of_bool(!es_is_false_or_null(v.kind)) : v.kind;
@@ -311,6 +320,8 @@ static void eval_sequence(struct es_run *r, const struct es_node *n, const struc
     } else if (n->kind == ES_NODE_PIPE) {
         es_eval(r, second, &v, out);
     } else if (n->kind == ES_NODE_IF) {
+        if (v.kind == ES_FALSE)
+            take_left_out(r);
         es_eval(r, es_is_false_or_null(v.kind) ? second->next : second, input, out);
     } else {
         r->variable[n->slot] = v;
@@ -401,6 +412,8 @@ int es_predicate_eval_noting(const struct es_predicate *p, const struct esdb_eve
     struct es_value event = es_run_init(&r, p, e, (struct es_value_printer){room, room + sizeof room, &numbers});
     enum es_kind t = p->root->many ? es_eval_quantifier(&r, p->root, NULL, true, &event) : truth(&r, p->root, &event);
 
+    if (r.mixed_types.is_found && t == ES_FALSE)
+        es_mixed_types_forget_word(&r.mixed_types);
     es_run_pass_on_mixed_types(&r, noted);
     return t == ES_UNSURE ? ES_PREDICATE_ASK : t == ES_TRUE;
 }
