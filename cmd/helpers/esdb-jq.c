@@ -61,6 +61,7 @@ static int guard_credit;
 
 /* The current input. */
 static uint32_t output_count;
+static struct es_mixed_types mixed_types;
 static jv event; /* reducing: what `input` returns next; otherwise invalid */
 
 /* ---- the socket ---- */
@@ -257,7 +258,7 @@ static enum verdict print_one(jq_state *unused, jv value) {
 }
 
 static enum verdict select_natively(struct native_program *native, struct esdb_text json) {
-    int result = native_program_select(native, json);
+    int result = native_program_select(native, json, &mixed_types);
 
     if (result == ES_PREDICATE_ASK)
         return UNDECIDED;
@@ -331,7 +332,8 @@ static void prepare_program(void) {
         refuse(ES_JQ_REFUSED);
     }
     if (start.mode != ES_JQ_REDUCE)
-        program.native = native_program_open((struct esdb_text){source, start.program_len});
+        program.native = native_program_open((struct esdb_text){source, start.program_len},
+                                             start.flags & ES_JQ_SEARCHES && start.flags & ES_JQ_REPORTS_MIXED_TYPES);
     program.run_natively = start.mode == ES_JQ_SELECT ? select_natively : transform_natively;
 }
 
@@ -434,6 +436,7 @@ static enum verdict search_line(struct esdb_text line) {
 
 static enum verdict do_line(struct esdb_text line) {
     output_count = 0;
+    mixed_types.is_found = false;
     if (start.mode == ES_JQ_REDUCE)
         return reduce_line(line);
     if (start.flags & ES_JQ_SEARCHES)
@@ -451,7 +454,7 @@ static void prepare_guard(uint32_t count) {
     if (start.guard_len > 0 && !program.native && inputs < GUARD_AFTER && inputs + count >= GUARD_AFTER) {
         guard.jq = compile(start.guard_len);
         guard.run = guard_one;
-        guard.native = guard.jq ? native_program_open((struct esdb_text){source, start.guard_len}) : NULL;
+        guard.native = guard.jq ? native_program_open((struct esdb_text){source, start.guard_len}, false) : NULL;
         guard.run_natively = guard_natively;
     }
     inputs += count;
@@ -462,6 +465,14 @@ static void add_failure(uint32_t i) {
     if (answer.failed++ == 0)
         answer.first_failed = i;
     add_bytes(&reasons, reason.at, reason.len);
+    add_bytes(&reasons, "\n", 1);
+}
+
+static void add_mixed_types(uint32_t i) {
+    verdicts[i] |= ES_JQ_HAS_MIXED_TYPES;
+    add_bytes(&reasons, &(char){(char)('0' + mixed_types.kind)}, 1);
+    for (const char *at = mixed_types.beginning; *at; at++)
+        add_bytes(&reasons, (unsigned char)*at < ' ' ? " " : at, 1);
     add_bytes(&reasons, "\n", 1);
 }
 
@@ -481,6 +492,8 @@ static void do_batch(const char *lines, const struct es_jq_batch *batch) {
         output_counts[i] = output_count;
         if (verdicts[i] == FAILED)
             add_failure(i);
+        else if (mixed_types.is_found && start.flags & ES_JQ_REPORTS_MIXED_TYPES)
+            add_mixed_types(i);
         at = newline + 1;
     }
     time_limit_set(TRANSFER_MS);

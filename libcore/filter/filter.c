@@ -274,8 +274,12 @@ static enum es_verdict judge_by_rest(const struct es_filter *f, const struct esd
     return answer == ES_PREDICATE_ASK ? ES_VERDICT_ASK : verdict_of(f, answer == ES_PREDICATE_YES);
 }
 
+/* A doubt matters only if the searches find something, so the helper, which runs them, must report it. */
 enum es_verdict es_filter_judge_found(const struct es_filter *f, const struct esdb_event *e) {
-    return judge_by_rest(f, e, NULL);
+    struct es_mixed_types noted;
+    noted.is_found = false;
+    const enum es_verdict verdict = judge_by_rest(f, e, &noted);
+    return noted.is_found ? ES_VERDICT_ASK : verdict;
 }
 
 static enum es_verdict judge_by_select(const struct es_filter *f, const struct esdb_event *e,

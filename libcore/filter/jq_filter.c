@@ -22,6 +22,7 @@ static void set_program(struct es_select *s) {
     s->queue.program = f->rest;
     s->queue.follows = f->follows;
     s->queue.options = (struct es_jq_options){.timeout_ms = f->timeout_ms, .timeout_option = "--select-timeout"};
+    s->queue.options.reports_mixed_types = !f->is_silent || f->follows;
     if (f->searches) {
         s->queue.options.searches = f->program;
         s->queue.options.compiles_late = !f->asks_always;

@@ -15,6 +15,7 @@ struct note {
 int es_fold_count_open(esdb_fold *f, struct esdb_error *err) {
     f->jq.program = f->program;
     f->jq.takes_events = true;
+    f->jq.options.reports_mixed_types = true;
     es_warn_of_mistakes(&(struct esdb_query){.select = f->program});
     int rc = es_predicate_compile(f->program, &f->predicate, err);
     return rc == ESDB_END ? es_jq_queue_start(&f->jq, err) : rc;

@@ -44,6 +44,13 @@ each_form() {
     assert_equal "$(parked a1)" ''
 }
 
+@test "a regular expression does not hide such events from a follower" {
+    add 1 '"-"' 3 '"7"' 5
+    each_form 1 delivers 8 0,2,4 --select '(.event_type | test("^T+")) and .data.n > 0'
+    assert_equal "$(parked a1)" 1,3
+    each_form 2 delivers 0 0,1,2,3,4 --select '(.event_type | test("^T+")) and .data.n > 0' --no-warn text-order
+}
+
 @test "a follower without an end names each such event, and goes on" {
     add 1 '"-"' '"-"' 3
     delivers 8 0,3 --from start --limit 2 --select '.data.n > 0'

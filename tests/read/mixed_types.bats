@@ -59,6 +59,19 @@ counts() {
     run -9 esdb-read web -t Price --select '.data.size < 100' --count
 }
 
+@test "a regular expression hides no doubt, and causes none in the events that it leaves out" {
+    for comparison in '.data.size > 100' '.data.size < 100'; do
+        run -9 esdb-read web --select "(.data.path | test(\"^/b+\")) and $comparison" --count
+        assert_output --regexp 'the text "[-7]" .* position [23].* \[text-order\]'
+        run -9 esdb-fold web --count "(.data.path | test(\"^/b+\")) and $comparison"
+        run -9 esdb-read web -E --grep '/b.*size' --select "$comparison" --count
+        counts 1 --select "(.data.path | test(\"^/a+\")) and $comparison"
+        counts 1 -E --grep '/a.*size' --select "$comparison"
+    done
+    counts 1 --to 2 --select '(.data.path | test("^/.")) and .data.size < 100'
+    counts 2 --select '(.data.path | test("^/b+")) and .data.size > 100' --no-warn text-order
+}
+
 @test "threads that read ahead warn of the same events as one thread" {
     seq 60000 | sed 's/.*/{"data":{"size":&}}/' >lines
     sed '30000s/30000/"7"/' lines | esdb-append -q -t Request other

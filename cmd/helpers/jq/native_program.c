@@ -25,7 +25,7 @@ static enum es_numbers installed_numbers(void) {
     return numbers;
 }
 
-struct native_program *native_program_open(struct esdb_text program) {
+struct native_program *native_program_open(struct esdb_text program, bool follows_searches) {
     struct native_program *p = calloc(1, sizeof *p);
     struct es_buffer on_data = {0};
 
@@ -36,7 +36,7 @@ struct native_program *native_program_open(struct esdb_text program) {
     es_buffer_add_text(&on_data, program);
     if (!on_data.failed &&
         es_predicate_compile_with(es_buffer_text(&on_data), &p->oniguruma.engine, &p->predicate) == 0 &&
-        p->oniguruma.patterns)
+        (p->oniguruma.patterns || follows_searches))
         p->room = malloc(ROOM);
     es_buffer_release(&on_data);
     if (!p->room) {
@@ -56,17 +56,23 @@ void native_program_close(struct native_program *p) {
     free(p);
 }
 
+static struct esdb_text print(struct native_program *p, struct esdb_text json, struct es_mixed_types *noted) {
+    return es_predicate_print(p->predicate, &(struct esdb_event){.data = json}, &p->numbers, p->room, ROOM, noted);
+}
+
 struct esdb_text native_program_print(struct native_program *p, struct esdb_text json) {
-    return es_predicate_print(p->predicate, &(struct esdb_event){.data = json}, &p->numbers, p->room, ROOM, NULL);
+    return print(p, json, NULL);
 }
 
 /* Printing finds the members while it checks the input, which es_predicate_eval() would have to do afterwards. */
-int native_program_select(struct native_program *p, struct esdb_text json) {
-    struct esdb_text lines = native_program_print(p, json);
+int native_program_select(struct native_program *p, struct esdb_text json, struct es_mixed_types *noted) {
+    struct esdb_text lines = print(p, json, noted);
 
     if (!lines.at)
         return ES_PREDICATE_ASK;
     while (fmt_text_skip(&lines, "false\n") || fmt_text_skip(&lines, "null\n"))
         continue;
+    if (lines.len == 0)
+        es_mixed_types_forget_word(noted);
     return lines.len > 0 ? ES_PREDICATE_YES : ES_PREDICATE_NO;
 }

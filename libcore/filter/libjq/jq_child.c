@@ -186,7 +186,8 @@ static size_t body_len(const struct es_jq *jq, const struct es_jq_answer *a) {
 /* Returns whether the helper may send this answer now. */
 static bool expected(struct es_jq *jq, struct helper *h) {
     const struct es_jq_answer *a = &h->answer;
-    uint64_t text_max = h->ready ? (uint64_t)a->failed * (ES_JQ_TEXT_MAX + 1) : ES_JQ_TEXT_MAX;
+    const uint64_t texts = jq->options.reports_mixed_types ? a->count : a->failed;
+    uint64_t text_max = h->ready ? texts * (ES_JQ_TEXT_MAX + 1) : ES_JQ_TEXT_MAX;
     if (a->failure_len > text_max || a->output_len > (jq->options.transform ? ES_JQ_OUTPUT_MAX : 0))
         return false;
     if (!h->ready)
@@ -221,21 +222,24 @@ static bool plausible(const struct es_jq *jq, const struct slot *s) {
     const struct es_jq_answer *a = &s->answer;
     const unsigned char *at = s->body.at;
     uint64_t lines = 0;
-    uint32_t failed = 0;
+    const unsigned marks = jq->options.reports_mixed_types ? ES_JQ_HAS_MIXED_TYPES : 0;
+    uint32_t failed = 0, mixed = 0;
     for (uint32_t i = 0; jq->options.transform && i < a->count; i++, at += sizeof(uint32_t)) {
         uint32_t n;
         memcpy(&n, at, sizeof n);
         lines += n;
     }
     for (uint32_t i = 0; i < a->count; i++) {
-        if (at[i] > ES_JQ_FAILED || (jq->options.transform && at[i] == ES_JQ_NO))
+        const unsigned verdict = at[i] & ~marks;
+        if ((verdict > ES_JQ_YES && at[i] != ES_JQ_FAILED) || (jq->options.transform && verdict == ES_JQ_NO))
             return false;
+        mixed += (at[i] & ES_JQ_HAS_MIXED_TYPES) != 0;
         failed += at[i] == ES_JQ_FAILED;
     }
     if (failed != a->failed || (failed > 0 && at[a->first_failed] != ES_JQ_FAILED))
         return false;
     at += a->count;
-    return are_lines(at, a->failure_len, failed) && are_lines(at + a->failure_len, a->output_len, lines);
+    return are_lines(at, a->failure_len, failed + mixed) && are_lines(at + a->failure_len, a->output_len, lines);
 }
 
 /* jq takes a field without its dot for a function, and its message then begins like "data/0". */
@@ -379,7 +383,8 @@ static enum es_jq_mode mode_of(const struct es_jq_options *o) {
 
 static uint32_t flags_of(const struct es_jq_options *o) {
     return (o->is_pure ? ES_JQ_IS_PURE : 0) | (o->times_batch ? ES_JQ_TIMES_BATCH : 0) |
-           (o->searches.at ? ES_JQ_SEARCHES : 0) | (o->compiles_late ? ES_JQ_COMPILES_LATE : 0);
+           (o->searches.at ? ES_JQ_SEARCHES : 0) | (o->compiles_late ? ES_JQ_COMPILES_LATE : 0) |
+           (o->reports_mixed_types ? ES_JQ_REPORTS_MIXED_TYPES : 0);
 }
 
 static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb_error *err) {

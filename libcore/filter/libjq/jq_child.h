@@ -50,6 +50,7 @@ struct es_jq_options {
     struct esdb_text arguments; /* a JSON object: {"name": value} defines $name; at == NULL: none */
     struct esdb_text searches;  /* instead of arguments: a condition whose searches precede the program (jq_search.h) */
     bool compiles_late;         /* with `searches`: the program is known to be valid, and may never be needed */
+    bool reports_mixed_types;   /* selecting: verdicts may have that mark (jq_wire.h) */
     const char *timeout_option; /* the option that sets timeout_ms, such as "--select-timeout", for messages; or NULL */
 };
 
@@ -81,9 +82,9 @@ enum es_jq_verdict {
 struct es_jq_results {
     uint32_t count;                /* number of inputs */
     uint32_t failed, first_failed; /* number of failed inputs, and the first of them */
-    const uint8_t *verdict;        /* for each input: enum es_jq_verdict */
-    struct esdb_text failure;      /* message of the first failure, in one line */
-    struct esdb_text reasons;      /* the messages of all failures in order, each ending with '\n' */
+    const uint8_t *verdict;        /* for each input: enum es_jq_verdict, and the marks that were asked for */
+    struct esdb_text failure;      /* the first of the reasons, if an input has failed */
+    struct esdb_text reasons;      /* of all failures and mixed types in order, each ending with '\n' */
     const uint32_t *output_count;  /* transforming: number of outputs of each input; otherwise NULL */
     struct esdb_text output;       /* transforming: all outputs in order, as compact JSON, each ending with '\n' */
 };

@@ -11,6 +11,7 @@
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/number.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/filter/syntax/lexer.h"
@@ -306,6 +307,25 @@ static void check_rounding(struct es_jq_queue *q, struct esdb_text line, struct 
     }
 }
 
+static void warn_of_mixed_types(void *reply) {
+    const struct es_jq_reply *r = reply;
+    struct es_mixed_types t = {.is_found = true, .position = r->position};
+    if (r->mixed_types.len > 0) {
+        t.kind = r->mixed_types.at[0] - '0';
+        snprintf(t.beginning, sizeof t.beginning, "%.*s", (int)r->mixed_types.len - 1, r->mixed_types.at + 1);
+    }
+    es_mixed_types_warn(&t);
+}
+
+static void check_mixed_types(struct es_jq_queue *q, struct es_jq_reply *r) {
+    if (!es_doubts_fail_events(q->follows)) {
+        q->has_told_mixed_types = true;
+        warn_of_mixed_types(r);
+    } else if (es_catch_failure(warn_of_mixed_types, r, q->crash)) {
+        es_jq_queue_fail(q, r, fmt_text(q->crash));
+    }
+}
+
 static int receive_batch(struct es_jq_queue *q, const struct es_jq_entries *b, struct esdb_error *err) {
     struct esdb_error why = {0};
     int rc = es_jq_receive(q->jq, &q->results, &why);
@@ -332,10 +352,11 @@ static struct esdb_text take_lines(struct esdb_text *text, uint32_t count) {
 static void take_result(struct es_jq_queue *q, struct es_jq_reply *out) {
     struct es_jq_results *r = &q->results;
     uint32_t i = q->result++;
-    out->verdict = r->verdict[i];
-    if (out->verdict == ES_JQ_FAILED) {
-        out->failure = take_lines(&r->reasons, 1);
-        out->failure.len--; /* the newline */
+    out->verdict = r->verdict[i] & ES_JQ_VERDICT_BITS;
+    if (out->verdict == ES_JQ_FAILED || r->verdict[i] & ES_JQ_HAS_MIXED_TYPES) {
+        struct esdb_text *reason = out->verdict == ES_JQ_FAILED ? &out->failure : &out->mixed_types;
+        *reason = take_lines(&r->reasons, 1);
+        reason->len--; /* the newline */
     }
     out->output_count = r->output_count ? r->output_count[i] : 0;
     out->output = take_lines(&r->output, out->output_count);
@@ -378,6 +399,8 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
         take_result(q, out);
     if (rc == 0 && out->verdict == ES_JQ_FAILED)
         count_failure(q, out);
+    if (rc == 0 && out->mixed_types.at && !q->has_told_mixed_types)
+        check_mixed_types(q, out);
     if (rc == 0 && out->was_asked && q->takes_events && !q->ignores_rounding)
         check_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
     return rc;

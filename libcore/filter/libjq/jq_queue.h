@@ -55,6 +55,7 @@ struct es_jq_queue {
     struct es_buffer copy;        /* of lines that may be needed again, for jq */
     char crash[512];              /* the reason of the last one, or the last doubt */
     bool ignores_rounding;        /* set after the first large number, or by a caller that sees to them itself */
+    bool has_told_mixed_types;    /* they are told once, except to a follower */
     int failed;                   /* the first error */
 };
 
@@ -66,8 +67,9 @@ struct es_jq_reply {
     bool was_alone;        /* it had jq to itself, which may have taken as long as a batch */
     bool has_crashed;      /* and jq did not survive it: ES_JQ_FAILED */
     enum es_jq_verdict verdict;
-    struct esdb_text failure; /* why it failed */
-    uint32_t output_count;    /* transforming: lines of `output` */
+    struct esdb_text failure;     /* why it failed */
+    struct esdb_text mixed_types; /* as in jq_wire.h; absent: none */
+    uint32_t output_count;        /* transforming: lines of `output` */
     struct esdb_text output;
 };
 

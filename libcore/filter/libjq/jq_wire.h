@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 #define ES_JQ_MAGIC 0x716a7365u /* "esjq" */
-#define ES_JQ_VERSION 3u
+#define ES_JQ_VERSION 4u
 /* The helper still serves this version, which differs only in having fewer flags, so running programs survive an upgrade. */
 #define ES_JQ_VERSION_MIN 2u
 #define ES_JQ_SEPARATOR '\x1e' /* cannot occur in JSON */
@@ -37,11 +37,19 @@
 enum es_jq_mode { ES_JQ_SELECT = 0, ES_JQ_TRANSFORM = 1, ES_JQ_REDUCE = 2 };
 
 enum es_jq_flag {
-    ES_JQ_IS_PURE = 1,       /* equal inputs may share an answer */
-    ES_JQ_TIMES_BATCH = 2,   /* the time limit is for a batch, not for each input */
-    ES_JQ_SEARCHES = 4,      /* in place of the arguments comes a condition with searches (native/search.h) */
-    ES_JQ_COMPILES_LATE = 8, /* the program is compiled when an input first needs it */
+    ES_JQ_IS_PURE = 1,              /* equal inputs may share an answer */
+    ES_JQ_TIMES_BATCH = 2,          /* the time limit is for a batch, not for each input */
+    ES_JQ_SEARCHES = 4,             /* in place of the arguments comes a condition with searches (native/search.h) */
+    ES_JQ_COMPILES_LATE = 8,        /* the program is compiled when an input first needs it */
+    ES_JQ_REPORTS_MIXED_TYPES = 16, /* selecting: verdicts may have ES_JQ_HAS_MIXED_TYPES */
 };
+
+/* Bits that are added to a verdict. */
+enum es_jq_mark {
+    ES_JQ_HAS_MIXED_TYPES =
+        4, /* the input has a line of text: the digit of its kind, and the text (native/mixed_types.h) */
+};
+#define ES_JQ_VERDICT_BITS 3u
 
 /* The first message, followed by the program and a JSON object of named arguments (length 0: none). */
 struct es_jq_start {
@@ -72,7 +80,7 @@ enum es_jq_kind {
 
 /* Followed by: unless selecting, a uint32_t with the number of outputs for each of `count` inputs; a byte for each
  * input, enum es_jq_verdict; failure_len bytes of text; output_len bytes of outputs, each ending with a newline.
- * The text of RESULTS has a line for each input that has failed. */
+ * The text of RESULTS has a line for each input that has failed or has mixed types. */
 struct es_jq_answer {
     uint32_t kind;  /* enum es_jq_kind */
     uint32_t count; /* RESULTS: as in the batch; otherwise 0 */

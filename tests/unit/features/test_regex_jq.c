@@ -142,13 +142,14 @@ static bool compare(jq_state *jq, size_t number, const char *program, struct nat
     if (lines.len != expected.len || (lines.len > 0 && memcmp(lines.at, expected.at, lines.len) != 0))
         fail_msg("%s | %s\nnative: %.*s\nlibjq:  %.*s", input, program, (int)lines.len, lines.at, (int)expected.len,
                  expected.chars);
-    assert_int_equal(native_program_select(p, fmt_text(input)), passes ? ES_PREDICATE_YES : ES_PREDICATE_NO);
+    assert_int_equal(native_program_select(p, fmt_text(input), &(struct es_mixed_types){0}),
+                     passes ? ES_PREDICATE_YES : ES_PREDICATE_NO);
     es_buffer_release(&expected);
     return true;
 }
 
 static unsigned compare_on_random_inputs(jq_state *jq, size_t number, const char *program) {
-    struct native_program *p = native_program_open(fmt_text(program));
+    struct native_program *p = native_program_open(fmt_text(program), false);
     unsigned answered = 0;
 
     for (unsigned i = 0; p && i < TEXTS; i++) {
@@ -202,7 +203,7 @@ static void usual_expressions_do_not_need_libjq(void **state) {
 
     (void)state;
     for (size_t i = 0; i < count; i++) {
-        struct native_program *p = native_program_open(fmt_text(programs[i]));
+        struct native_program *p = native_program_open(fmt_text(programs[i]), false);
 
         if (!p || !compare(jq, i, programs[i], p, input))
             fail_msg("left to libjq: %s", programs[i]);
@@ -219,13 +220,13 @@ static void what_is_in_doubt_is_left_to_libjq(void **state) {
 
     (void)state;
     for (size_t i = 0; i < sizeof programs / sizeof *programs; i++)
-        assert_null(native_program_open(fmt_text(programs[i])));
+        assert_null(native_program_open(fmt_text(programs[i]), false));
     for (size_t i = 0; i < sizeof on_input / sizeof *on_input; i++) {
-        struct native_program *p = native_program_open(fmt_text(on_input[i]));
+        struct native_program *p = native_program_open(fmt_text(on_input[i]), false);
 
         assert_non_null(p);
         assert_null(native_program_print(p, FMT_TEXT("\"aab\"")).at);
-        assert_int_equal(native_program_select(p, FMT_TEXT("\"aab\"")), ES_PREDICATE_ASK);
+        assert_int_equal(native_program_select(p, FMT_TEXT("\"aab\""), &(struct es_mixed_types){0}), ES_PREDICATE_ASK);
         native_program_close(p);
     }
 }
