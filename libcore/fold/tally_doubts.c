@@ -6,7 +6,6 @@
 
 #include "format/text/compare.h"
 #include "format/text/json.h"
-#include "libcore/base/printed_time.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/text_order.h"
 #include "libcore/fold/tally_plan.h"
@@ -99,34 +98,9 @@ static bool is_plainly_text(struct esdb_text t) {
     return t.len == 0 || *t.at == '/' || (unsigned char)*t.at > 'Z';
 }
 
-static bool begins_with_iso_date(struct esdb_text t) {
-    return t.len >= strlen("2024-03-05") && (t.at[4] == '-' || t.at[4] == '/') && t.at[7] == t.at[4] &&
-           fmt_is_digit(t.at[0]) && fmt_is_digit(t.at[9]);
-}
-
-/* Returns the "+01:00" or "+0100" at the end of an ISO time, or an empty text. */
-static struct esdb_text offset_of(struct esdb_text time) {
-    size_t len = time.at[time.len - 3] == ':' ? strlen("+01:00") : strlen("+0100");
-    const char *sign = time.at + time.len - len;
-    return (struct esdb_text){sign, *sign == '+' || *sign == '-' ? len : 0};
-}
-
-/* Numbers the day of an ISO date from an arbitrary start, as if every month had 31 days. */
-static int rough_day(const char *date) {
-    int year = ((date[0] * 10 + date[1]) * 10 + date[2]) * 10 + date[3];
-    return (year * 12 + date[5] * 10 + date[6]) * 31 + date[8] * 10 + date[9];
-}
-
-/* ISO times sort as text, unless their offsets differ by more than their clocks do. */
 static bool do_offsets_reverse(struct esdb_text a, struct esdb_text b) {
-    char wrong[200];
-    uint64_t a_us, b_us;
-    if (fmt_text_equal(offset_of(a), offset_of(b)) || abs(rough_day(a.at) - rough_day(b.at)) > 7)
-        return false;
-    if (!es_printed_time(a, FMT_TEXT(""), &a_us, wrong, sizeof wrong) ||
-        !es_printed_time(b, FMT_TEXT(""), &b_us, wrong, sizeof wrong))
-        return false;
-    return a_us != b_us && (a_us < b_us) != (fmt_text_compare(a, b) < 0);
+    int order;
+    return es_order_across_offsets(a, b, &order) && order != 0 && (order < 0) != (fmt_text_compare(a, b) < 0);
 }
 
 /* Positive numbers sort as text if only their digits differ, as in "007" and "120", or "09:30" and "10:15". */
@@ -174,7 +148,7 @@ static void check_numbers(struct es_tally_doubts *d, const char *option, struct 
 void es_tally_note_texts(struct es_tally_doubts *d, const char *option, struct esdb_text a, struct esdb_text b) {
     if (*d->text_order || (is_plainly_text(a) && is_plainly_text(b)))
         return;
-    const bool are_iso = begins_with_iso_date(a) && begins_with_iso_date(b);
+    const bool are_iso = es_begins_with_iso_date(a) && es_begins_with_iso_date(b);
     if (are_iso ? do_offsets_reverse(a, b) : begins_with_day_or_month(a) && begins_with_day_or_month(b))
         note_order(d, option, a, b,
                    "to compare times, give their path to --log-time, and use --min time or --max time");

@@ -141,3 +141,35 @@ counts() {
     run -8 esdb-read bank --versions 2.. --sum .data.size
     refute_output --partial tonumber
 }
+
+# texts VALUE...
+texts() {
+    printf '{"data":{"v":"%s"}}\n' "${@:2}" | esdb-append -q -t "$1" web
+}
+
+@test "two numbers as text fail only if their order as text changes the result" {
+    texts Time 9 10 1200
+    run -9 esdb-read web -t Time --select '.data.v > "100"' --count
+    assert_output --regexp 'the number "9" was compared as text .*\[text-order\]'
+    run -9 esdb-read web -t Time --select '.data.v > $m' --arg m 100 --count
+    counts 1 -t Time --select '(.data.v | tonumber) > $m' --argjson m 100
+    counts 3 -t Time --select '.data.v >= "1"'
+    texts Id 00099 00100 01200
+    counts 1 -t Id --select '.data.v > "00100"'
+    texts Amount -5 1.50
+    run -9 esdb-read web -t Amount --select '.data.v < "-1"' --count
+    run -9 esdb-read web -t Amount --select '.data.v > "1.5"' --count
+    counts 1 -t Amount --select '.data.v >= "1.5"'
+}
+
+@test "two times as text fail only if their offsets or forms change the result" {
+    texts Local 2024-03-05T10:00:00+01:00 2024-03-05T12:00:00+01:00
+    run -9 esdb-read web -t Local --select '.data.v > "2024-03-05T09:15:00Z"' --count
+    assert_output --regexp 'another offset .*\[text-order\]'
+    run -9 esdb-read web -t Local --select '(.data.v | test("^2+")) and .data.v > "2024-03-05T09:15:00Z"' --count
+    run -9 esdb-read web -t Local --select '.data.v >= "01/Apr/2024"' --count
+    counts 1 -t Local --select '.data.v > "2024-03-05T10:30:00Z"'
+    counts 1 -t Local --select '.data.v > "2024-03-05T10:15:00+01:00"'
+    counts 2 -t Local --select '.data.v > "2024-03-05T09:15:00"'
+    counts 2 -t Local --select '.data.v >= "2024-03-05"'
+}

@@ -36,10 +36,38 @@ static bool begins_like_number(struct esdb_text text) {
     return false;
 }
 
-void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
-                               const struct esdb_event *e) {
-    if (!is_settled(t) && a->text.at && b->text.at && es_dates_may_sort_wrongly(text_of(a), text_of(b)))
-        note(t, ES_MIXED_DATES, text_of(a), e);
+/* Such ids are the usual case, and sort correctly. */
+static bool are_digits_of_one_width(struct esdb_text a, struct esdb_text b) {
+    if (a.len != b.len)
+        return false;
+    for (size_t i = 0; i < a.len; i++)
+        if (!fmt_is_digit(a.at[i]) || !fmt_is_digit(b.at[i]))
+            return false;
+    return true;
+}
+
+static bool changes_result(struct esdb_text a, unsigned orders, struct esdb_text b, int true_order) {
+    return (orders >> es_order_of(fmt_text_compare(a, b)) & 1) != (orders >> es_order_of(true_order) & 1);
+}
+
+void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, unsigned orders,
+                               const struct es_value *b, const struct esdb_event *e) {
+    if (is_settled(t) || !a->text.at || !b->text.at)
+        return;
+    const struct esdb_text left = text_of(a), right = text_of(b);
+    int order;
+    if (are_digits_of_one_width(left, right))
+        return;
+    if (es_begins_with_iso_date(left) && es_begins_with_iso_date(right)) {
+        if (es_iso_time_has_zone(right) && es_iso_time_has_zone(left) && es_order_across_offsets(left, right, &order) &&
+            changes_result(left, orders, right, order))
+            note(t, ES_MIXED_OFFSETS, left, e);
+    } else if (es_order_as_numbers(left, right, &order)) {
+        if (changes_result(left, orders, right, order))
+            note(t, ES_MIXED_TEXT_NUMBERS, left, e);
+    } else if (es_dates_may_sort_wrongly(left, right)) {
+        note(t, ES_MIXED_DATES, left, e);
+    }
 }
 
 void es_mixed_types_note(struct es_mixed_types *t, struct es_mixed_types *left_out, const struct es_value *other,
@@ -89,6 +117,17 @@ void es_mixed_types_warn(const struct es_mixed_types *t) {
         es_failure_once(ES_WARN_TEXT_ORDER,
                         "the date \"%s\" was compared as text (first at position %" PRIu64
                         "), which is not the order of time; convert both sides with strptime and mktime",
+                        t->beginning, t->position);
+    else if (t->kind == ES_MIXED_TEXT_NUMBERS)
+        es_failure_once(ES_WARN_TEXT_ORDER,
+                        "the number \"%s\" was compared as text (first at position %" PRIu64
+                        "), where \"9\" is greater than \"10\"; use --argjson instead of --arg, and convert the text, "
+                        "as in (.data.size | tonumber) > 100",
+                        t->beginning, t->position);
+    else if (t->kind == ES_MIXED_OFFSETS)
+        es_failure_once(ES_WARN_TEXT_ORDER,
+                        "the time \"%s\" was compared as text with one of another offset (first at position %" PRIu64
+                        "); to select by time, give its path to --log-time, and use --since or --until",
                         t->beginning, t->position);
     else if (t->kind == ES_MIXED_QUOTED_NUMBER)
         es_failure_once(ES_WARN_TEXT_ORDER,

@@ -15,6 +15,8 @@ struct es_mixed_types {
         ES_MIXED_QUOTED_NUMBER,
         ES_MIXED_SMALL_NULL,
         ES_MIXED_DATES,
+        ES_MIXED_TEXT_NUMBERS,
+        ES_MIXED_OFFSETS,
     } kind;
     char beginning[40]; /* of the text */
     uint64_t position;
@@ -26,9 +28,10 @@ struct es_mixed_types {
 void es_mixed_types_note(struct es_mixed_types *t, struct es_mixed_types *left_out, const struct es_value *other,
                          unsigned orders, const struct es_value *number, const struct esdb_event *e);
 
-/* The same for two strings that are ordered, if they are dates. If it is unknown which field is the day, either reading counts. */
-void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, const struct es_value *b,
-                               const struct esdb_event *e);
+/* The same for two strings that are ordered, if they are numbers or times whose own order gives another result. If it is unknown
+ * which field of a date is the day, either reading counts. */
+void es_mixed_types_note_texts(struct es_mixed_types *t, const struct es_value *a, unsigned orders,
+                               const struct es_value *b, const struct esdb_event *e);
 
 /* Call it if the event does not count, which is right for a word. */
 void es_mixed_types_forget_word(struct es_mixed_types *t);

@@ -216,7 +216,7 @@ void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v,
         note_mixed_types(r, v, n->compare, right);
     else if (n->kind == ES_NODE_COMPARE && v->kind == ES_STRING && n->compare != ES_COMPARE_EQ &&
              n->compare != ES_COMPARE_NE)
-        es_mixed_types_note_texts(&r->mixed_types, v, right, r->event);
+        es_mixed_types_note_texts(&r->mixed_types, v, n->compare, right, r->event);
     if (n->kind == ES_NODE_COMPARE)
         v->kind = compare(v, n->compare, right);
     else if (n->kind == ES_NODE_ARITHMETIC)
