@@ -62,6 +62,15 @@ static int refuse(const char *option, const struct es_own_time *own) {
     return rc;
 }
 
+/* The same day for both ends is meant as that whole day. */
+static bool read_end(struct es_written_range range, uint64_t *epoch_us) {
+    if (!read_date(range.until, epoch_us))
+        return false;
+    if (range.since && strcmp(range.since, range.until) == 0 && strlen(range.until) == strlen("2025-01-31"))
+        *epoch_us += ES_DAY_US - 1;
+    return true;
+}
+
 /* A range may well begin on the day of the first append, because a date alone means its midnight. */
 int es_check_append_time(esdb *db, const struct esdb_query *q, struct es_written_range range) {
     struct es_own_time own;
@@ -69,7 +78,7 @@ int es_check_append_time(esdb *db, const struct esdb_query *q, struct es_written
 
     if (es_is_accepted(ES_WARN_APPEND_TIME))
         return 0;
-    if (read_date(range.until, &us) && es_is_before_first_append(db, q, range.may_read_all, us) &&
+    if (read_end(range, &us) && es_is_before_first_append(db, q, range.may_read_all, us) &&
         has_earlier_own_time(db, q, range.is_parsed, us + 1, &own))
         return refuse("--until", &own);
     if (read_date(range.since, &us) && es_is_before_first_append(db, q, range.may_read_all, us + ES_DAY_US) &&

@@ -104,6 +104,13 @@ answers() {
     answers 1 esdb-read people --since 2024-03-06 --count
 }
 
+@test "the same day for --since and --until fails on the first day of an imported log" {
+    lines app '2024-03-05 10:00:00 a' '2024-03-06 10:00:00 b'
+    fails append-time esdb-read app --since 2024-03-05 --until 2024-03-05 --count
+    answers 0 esdb-read app --since 2024-03-04 --until 2024-03-04 --count
+    answers 0 esdb-read app --since 2024-03-04 --until 2024-03-05 --count
+}
+
 @test "in archives, the same day for --since and --until fails if it leaves out an event" {
     lines app '2024-03-05 10:00:00 a' '2024-03-06 10:00:00 b'
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive app
