@@ -62,6 +62,7 @@ static int guard_credit;
 /* The current input. */
 static uint32_t output_count;
 static struct es_mixed_types mixed_types;
+static bool has_needed_libjq;
 static jv event; /* reducing: what `input` returns next; otherwise invalid */
 
 /* ---- the socket ---- */
@@ -300,6 +301,7 @@ static enum verdict run_or_recall(struct program *p, struct esdb_text json) {
         if (a.verdict != UNDECIDED)
             return a.verdict;
     }
+    has_needed_libjq = true;
     begin_input(json.len); /* anew: the attempt must not use up the time of an input that libjq would finish */
     if (!(start.flags & ES_JQ_IS_PURE))
         return run(p, json);
@@ -437,6 +439,7 @@ static enum verdict search_line(struct esdb_text line) {
 static enum verdict do_line(struct esdb_text line) {
     output_count = 0;
     mixed_types.is_found = false;
+    has_needed_libjq = start.mode == ES_JQ_REDUCE;
     if (start.mode == ES_JQ_REDUCE)
         return reduce_line(line);
     if (start.flags & ES_JQ_SEARCHES)
@@ -494,6 +497,8 @@ static void do_batch(const char *lines, const struct es_jq_batch *batch) {
             add_failure(i);
         else if (mixed_types.is_found && start.flags & ES_JQ_REPORTS_MIXED_TYPES)
             add_mixed_types(i);
+        if (verdicts[i] != FAILED && !has_needed_libjq && start.flags & ES_JQ_MARKS_NATIVE)
+            verdicts[i] |= ES_JQ_IS_NATIVE;
         at = newline + 1;
     }
     time_limit_set(TRANSFER_MS);

@@ -180,6 +180,21 @@ TRUNCATED='account: events before version 2 were truncated'
     answers 1 esdb-read a --count --select '[.data.n, .data.far] | @csv | startswith("1")'
 }
 
+@test "a large id stays exact beside a regular expression, also if rounding is accepted" {
+    local program='select(.data.text | test("#[a-z]+")) | .data.id'
+    put a '{"n":1,"id":1234567890123456789,"text":"hello #x"}'
+    answers 1234567890123456789 esdb-read a --jq "$program"
+    answers 1234567890123456789 esdb-read a --jq "$program # may round"
+    answers 1234567890123456789 esdb-tail a --from start --until-end --jq "$program"
+    answers 1 esdb-read a --count --select '(.data.text | test("#[a-z]+")) and .data.id == 1234567890123456789'
+    fails rounded-number esdb-read a --jq "$program % 2"
+}
+
+@test "a harmless large number does not hide a later one that is rounded" {
+    put a '{"n":3,"id":76561198012345677}' '{"n":76561198012345677,"id":1}'
+    fails rounded-number esdb-read a --jq 'def f: .; [.data.id, .data.n % 2]'
+}
+
 @test "the remainder of an id of 17 digits fails with every libjq" {
     put a '{"n":3,"id":76561198012345677}'
     fails '76561198012345677 .*\[rounded-number\]' esdb-read a --count --select '.data.id % 2 == 1'

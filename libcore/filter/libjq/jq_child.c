@@ -222,7 +222,8 @@ static bool plausible(const struct es_jq *jq, const struct slot *s) {
     const struct es_jq_answer *a = &s->answer;
     const unsigned char *at = s->body.at;
     uint64_t lines = 0;
-    const unsigned marks = jq->options.reports_mixed_types ? ES_JQ_HAS_MIXED_TYPES : 0;
+    const unsigned marks = (jq->options.reports_mixed_types ? ES_JQ_HAS_MIXED_TYPES : 0) |
+                           (jq->options.marks_native ? ES_JQ_IS_NATIVE : 0);
     uint32_t failed = 0, mixed = 0;
     for (uint32_t i = 0; jq->options.transform && i < a->count; i++, at += sizeof(uint32_t)) {
         uint32_t n;
@@ -384,7 +385,7 @@ static enum es_jq_mode mode_of(const struct es_jq_options *o) {
 static uint32_t flags_of(const struct es_jq_options *o) {
     return (o->is_pure ? ES_JQ_IS_PURE : 0) | (o->times_batch ? ES_JQ_TIMES_BATCH : 0) |
            (o->searches.at ? ES_JQ_SEARCHES : 0) | (o->compiles_late ? ES_JQ_COMPILES_LATE : 0) |
-           (o->reports_mixed_types ? ES_JQ_REPORTS_MIXED_TYPES : 0);
+           (o->reports_mixed_types ? ES_JQ_REPORTS_MIXED_TYPES : 0) | (o->marks_native ? ES_JQ_MARKS_NATIVE : 0);
 }
 
 static int make_greeting(struct es_jq *jq, struct esdb_text program, struct esdb_error *err) {

@@ -51,6 +51,7 @@ struct es_jq_options {
     struct esdb_text searches;  /* instead of arguments: a condition whose searches precede the program (jq_search.h) */
     bool compiles_late;         /* with `searches`: the program is known to be valid, and may never be needed */
     bool reports_mixed_types;   /* selecting: verdicts may have that mark (jq_wire.h) */
+    bool marks_native;          /* likewise, also when transforming */
     const char *timeout_option; /* the option that sets timeout_ms, such as "--select-timeout", for messages; or NULL */
 };
 

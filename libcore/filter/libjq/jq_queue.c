@@ -64,6 +64,7 @@ int es_jq_queue_start(struct es_jq_queue *q, struct esdb_error *err) {
     if (q->takes_events) {
         if (need_pruner(q) < 0)
             return es_fail(err, -ENOMEM, "a jq program");
+        options.marks_native = true;
         options.is_pure = es_pruner_is_pure(q->pruner);
         options.guard_len = (uint32_t)es_pruner_guard_len(q->pruner);
     }
@@ -188,10 +189,8 @@ int es_jq_queue_send(struct es_jq_queue *q, struct esdb_error *err) {
 
 /* ---- numbers ---- */
 
-/* A comment goes wherever the program goes: into every tool, a subscription, and a request to a server. */
-#define ACCEPTS_ROUNDING "# may round"
-#define MAY_BE_INEXACT                                                                                 \
-    "the result may be inexact (if that is fine, end the program with the comment \"" ACCEPTS_ROUNDING \
+#define MAY_BE_INEXACT                                                                                    \
+    "the result may be inexact (if that is fine, end the program with the comment \"" ES_ACCEPTS_ROUNDING \
     "\"): jq rounds numbers from 2^53 on, such as %.*s in the %s position %" PRIu64
 
 /* Shows libjq a number. The helper does not compile the program ".", which is what takes the time. */
@@ -256,17 +255,25 @@ static void warn_of_rounding(struct es_jq_queue *q, struct esdb_text line, const
         line.len = (size_t)((const char *)rawmemchr(line.at, ES_JQ_SEPARATOR) - line.at);
     const bool is_in_output = find_large_number(r->output, false, &n);
     const char *place = is_in_output ? "output for" : "event at";
-    q->ignores_rounding = is_in_output || find_large_number(line, true, &n);
-    if (!q->ignores_rounding || memmem(q->program.at, q->program.len, ACCEPTS_ROUNDING, strlen(ACCEPTS_ROUNDING)))
+    if (!is_in_output && !find_large_number(line, true, &n))
         return;
+    q->ignores_rounding = true;
+    if (fmt_text_find(q->program, FMT_TEXT(ES_ACCEPTS_ROUNDING)))
+        return;
+    const bool is_first = !q->libjq_keeps_numbers;
     struct esdb_text dividend;
-    if (es_jq_ask_about_numbers() != ES_NUMBERS_KEPT)
+    if (is_first)
+        q->libjq_keeps_numbers = es_jq_ask_about_numbers() == ES_NUMBERS_KEPT;
+    if (!q->libjq_keeps_numbers) {
         es_failure_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(n), n.at, place, r->position);
-    else if (find_large_dividend(q->program, line, &dividend))
+    } else if (find_large_dividend(q->program, line, &dividend)) {
         es_failure_once(ES_WARN_ROUNDED_NUMBER, MAY_BE_INEXACT, shown_length(dividend), dividend.at, "event at",
                         r->position);
-    else if (has_arithmetic(q->program))
-        es_hint(MAY_BE_INEXACT ", if it computes with them", shown_length(n), n.at, place, r->position);
+    } else {
+        q->ignores_rounding = !memchr(q->program.at, '%', q->program.len); /* a later event may have a large dividend */
+        if (is_first && has_arithmetic(q->program))
+            es_hint(MAY_BE_INEXACT ", if it computes with them", shown_length(n), n.at, place, r->position);
+    }
 }
 
 /* ---- receiving ---- */
@@ -353,6 +360,7 @@ static void take_result(struct es_jq_queue *q, struct es_jq_reply *out) {
     struct es_jq_results *r = &q->results;
     uint32_t i = q->result++;
     out->verdict = r->verdict[i] & ES_JQ_VERDICT_BITS;
+    out->is_native = r->verdict[i] & ES_JQ_IS_NATIVE;
     if (out->verdict == ES_JQ_FAILED || r->verdict[i] & ES_JQ_HAS_MIXED_TYPES) {
         struct esdb_text *reason = out->verdict == ES_JQ_FAILED ? &out->failure : &out->mixed_types;
         *reason = take_lines(&r->reasons, 1);
@@ -401,7 +409,7 @@ static int give(struct es_jq_queue *q, const struct es_jq_entries *b, struct es_
         count_failure(q, out);
     if (rc == 0 && out->mixed_types.at && !q->has_told_mixed_types)
         check_mixed_types(q, out);
-    if (rc == 0 && out->was_asked && q->takes_events && !q->ignores_rounding)
+    if (rc == 0 && out->was_asked && !out->is_native && q->takes_events && !q->ignores_rounding)
         check_rounding(q, part_of(&b->lines, before.line_end, e.line_end), out);
     return rc;
 }

@@ -54,7 +54,8 @@ struct es_jq_queue {
     bool is_one_by_one;           /* none of the sent batches is in jq: each line goes there when it is its turn */
     struct es_buffer copy;        /* of lines that may be needed again, for jq */
     char crash[512];              /* the reason of the last one, or the last doubt */
-    bool ignores_rounding;        /* set after the first large number, or by a caller that sees to them itself */
+    bool ignores_rounding;        /* set once there is no more to say, or by a caller that sees to it itself */
+    bool libjq_keeps_numbers;     /* known only after the first large number */
     bool has_told_mixed_types;    /* they are told once, except to a follower */
     int failed;                   /* the first error */
 };
@@ -65,6 +66,7 @@ struct es_jq_reply {
     struct esdb_text note; /* not aligned */
     bool was_asked;        /* the entry has a line; the rest is about that */
     bool was_alone;        /* it had jq to itself, which may have taken as long as a batch */
+    bool is_native;        /* the helper did without libjq */
     bool has_crashed;      /* and jq did not survive it: ES_JQ_FAILED */
     enum es_jq_verdict verdict;
     struct esdb_text failure;     /* why it failed */

@@ -42,12 +42,14 @@ enum es_jq_flag {
     ES_JQ_SEARCHES = 4,             /* in place of the arguments comes a condition with searches (native/search.h) */
     ES_JQ_COMPILES_LATE = 8,        /* the program is compiled when an input first needs it */
     ES_JQ_REPORTS_MIXED_TYPES = 16, /* selecting: verdicts may have ES_JQ_HAS_MIXED_TYPES */
+    ES_JQ_MARKS_NATIVE = 32,        /* verdicts may have ES_JQ_IS_NATIVE */
 };
 
 /* Bits that are added to a verdict. */
 enum es_jq_mark {
     ES_JQ_HAS_MIXED_TYPES =
-        4, /* the input has a line of text: the digit of its kind, and the text (native/mixed_types.h) */
+        4,               /* the input has a line of text: the digit of its kind, and the text (native/mixed_types.h) */
+    ES_JQ_IS_NATIVE = 8, /* libjq had no part in the answer, so it has rounded nothing */
 };
 #define ES_JQ_VERDICT_BITS 3u
 

@@ -10,6 +10,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/native/number.h"
 #include "libcore/filter/native/regex.h"
 #include "libcore/filter/syntax/jq_arguments.h"
 
@@ -256,13 +257,24 @@ static int report(struct esdb_text expr, const struct es_syntax_tree *tree, stru
 }
 
 /* Fills an empty predicate. */
+/* Comments leave a program to libjq. The one that accepts rounding must not, or it would be the cause of it. */
+static struct esdb_text without_acceptance(struct esdb_text expr) {
+    struct esdb_text rest = expr;
+
+    while (fmt_text_ends(rest, "\n") || fmt_text_ends(rest, " "))
+        rest.len--;
+    if (!fmt_text_ends(rest, ES_ACCEPTS_ROUNDING) || rest.len == FMT_LEN(ES_ACCEPTS_ROUNDING))
+        return expr;
+    return (struct esdb_text){rest.at, rest.len - FMT_LEN(ES_ACCEPTS_ROUNDING)};
+}
+
 static int compile(struct esdb_text expr, bool is_guard, struct es_predicate *p, struct esdb_error *err) {
     if (expr.len > EXPRESSION_MAX)
         return ESDB_END;
     if (es_pool_keep(&p->memory, &expr) != 0)
         return -ENOMEM;
     struct es_lowering l = {.memory = &p->memory, .engine = p->engine};
-    struct es_syntax_tree tree = es_syntax_parse(expr, &l.trees);
+    struct es_syntax_tree tree = es_syntax_parse(without_acceptance(expr), &l.trees);
     if (tree.has_comments || (!tree.is_complete && (is_guard || !tree.mistake)))
         es_lower_refuse(&l);
     else

@@ -11,6 +11,9 @@
 
 #define ES_DOUBLE_ROOM 32u
 
+/* A comment goes wherever the program goes: into every tool, a subscription, and a request to a server. */
+#define ES_ACCEPTS_ROUNDING "# may round"
+
 /* Returns the text that jq prints for a number; it may be in `room`. Absent: jq must tell. If that is only because
  * *numbers is ES_NUMBERS_UNKNOWN, that becomes ES_NUMBERS_WANTED. */
 struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]);
