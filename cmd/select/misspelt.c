@@ -14,6 +14,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/filter/mistakes.h"
 #include "libcore/filter/syntax/lexer.h"
+#include "libcore/ops/joined_types.h"
 
 #define STREAMS_MAX 150000 /* the first names, which take a fraction of a second */
 
@@ -152,38 +153,6 @@ static void hint_at_type(esdb *db, const struct esdb_query *sampled, struct esdb
                 ES_SHELL_TEXT(type), ES_SHELL_WORD(seen->similar.name));
 }
 
-/* Adds " --type A --type B" for the list "A,B". Returns false unless all of these types exist. */
-static bool split_types(esdb *db, const char *list, struct es_buffer *options) {
-    while (*list) {
-        const struct esdb_text type = {list, strcspn(list, ",")};
-
-        if (type.len == 0 || find_type(db, cmd_query_of_all(), type, 0) != 0)
-            return false;
-        es_buffer_printf(options, " --type %s", ES_SHELL_TEXT(type));
-        list += type.len + strspn(list + type.len, ", ");
-    }
-    return true;
-}
-
-/* This is no sample, because a script must get the same warning in a store of any size. */
-static void warn_of_joined_types(esdb *db) {
-    if (has_joined_types || cmd_selection()->flags & ESDB_UPCAST || !cmd_may_read_all())
-        return;
-    for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
-        struct es_buffer options = {0};
-
-        if (g->row->id != ES_OPT_TYPE || !strchr(g->value, ',') ||
-            find_type(db, cmd_query_of_all(), fmt_text(g->value), 0) != ESDB_END)
-            continue;
-        if (split_types(db, g->value, &options)) {
-            es_failure(ES_WARN_DOUBTFUL_ARGUMENT, "no event has the type %s; for several types, repeat the option:%.*s",
-                       ES_SHELL_WORD(g->value), (int)options.len, cmd_buffer_text(&options).at);
-            has_joined_types = true;
-        }
-        es_buffer_release(&options);
-    }
-}
-
 /* ---- mistakes that are certain ---- */
 
 static bool prints_states(void) {
@@ -191,7 +160,8 @@ static bool prints_states(void) {
 }
 
 int cmd_refuse_mistakes(esdb *db) {
-    warn_of_joined_types(db);
+    if (!has_joined_types && cmd_may_read_all())
+        has_joined_types = es_check_joined_types(db, cmd_selection()) != 0;
     if (prints_states())
         es_warn_of_mistakes_before_fold(cmd_selection());
     else

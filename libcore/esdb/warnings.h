@@ -32,6 +32,12 @@ ESDB_API int esdb_warn(const char *name, const char *text, struct esdb_error *er
 /* The same for a failure. ESDB_EINCOMPLETE, as from esdb_audience_check(): the audience does not accept it. */
 ESDB_API int esdb_warn_of_failure(const char *name, const char *text, struct esdb_error *err);
 
+/* Gives the failures that the tools give before they read: for types that are joined by a comma, and for a date that was meant for
+ * the times in an imported log. `since` and `until` are the bounds as the user wrote them, or NULL. Reads any stream of the store.
+ * ESDB_EINCOMPLETE: the audience does not accept such a failure. */
+ESDB_API int esdb_query_check(esdb *db, const struct esdb_query *q, const char *since, const char *until,
+                              struct esdb_error *err);
+
 enum esdb_lack {
     ESDB_LACK_REMOVED, /* retention or a truncation has removed events that would be visible otherwise */
     ESDB_LACK_UNREAD,  /* retention has overtaken a reader that continues at the start of the range */

@@ -108,4 +108,33 @@ def test_the_same_day_for_since_and_until_fails_if_it_leaves_out_an_event(esdb_s
         with raises(Incomplete, match='doubtful-argument'):
             list(esdb_store.read(query))
     assert len(list(esdb_store.read(Query('s', log_time='.data.day', **day)))) == 1
-    assert list(esdb_store.read(Query('s', **day))) == []
+    assert list(esdb_store.read(Query('s', since='2024-03-04', until='2024-03-04'))) == []
+
+
+def test_types_that_are_joined_by_a_comma_fail(esdb_store):
+    esdb_store.append('s', NewEvent('warn'), NewEvent('error'), NewEvent('error,warn'))
+    for use in (esdb_store.read, esdb_store.fold, esdb_store.follow):
+        with raises(Incomplete, match='no event has the type warn,error.*no_warn="doubtful-argument"'):
+            use(Query('s', types='warn,error'))
+    assert len(list(esdb_store.read(Query('s', types='error,warn')))) == 1
+    assert list(esdb_store.read(Query('s', types='warn,other'))) == []
+    with Store(esdb_store.path, no_warn='doubtful-argument') as store:
+        assert list(store.read(Query('s', types='warn,error'))) == []
+
+
+def test_a_written_date_before_the_first_append_fails_if_it_was_meant_for_the_log(esdb_store):
+    esdb_store.append('log', NewEvent('Line', '2024-03-05 10:00:00 x'))
+    for bounds in ({'since': '2024-03-06'}, {'until': '2024-03-06'}, {'since': '2024-03-05', 'until': '2024-03-05'}):
+        for use in (esdb_store.read, esdb_store.fold):
+            with raises(Incomplete, match='before the first event was appended.*no_warn="append-time"'):
+                use(Query('log', **bounds))
+    for correct in ({'since': '2024-03-04'}, {'since': '-7d'}, {'until': '2024-03-07', 'log_time': '.data'}):
+        assert len(list(esdb_store.read(Query('log', **correct)))) == 1
+    with Store(esdb_store.path, no_warn='append-time') as store:
+        assert list(store.read(Query('log', until='2024-03-06'))) == []
+
+
+def test_incomplete_names_the_cause_of_a_failure_in_the_events(esdb_store):
+    esdb_store.append('s', NewEvent('T', {'n': '7'}))
+    with raises(Incomplete, match='^the text "7" was compared with a number.*no_warn="text-order"$'):
+        list(esdb_store.read(Query('s', select='.data.n > 100')))

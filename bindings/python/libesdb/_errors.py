@@ -72,7 +72,7 @@ class Invalid(Error, ValueError):
 
 
 class Incomplete(Error):
-    """Events that the answer needs were removed, or a strict Store has met a doubt."""
+    """Events that the answer needs were removed, the result may be wrong, or a strict Store has met a doubt."""
 
 
 class OtherHistory(Error):

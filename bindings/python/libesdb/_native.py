@@ -398,6 +398,7 @@ event_json = function("event_json", c_size_t, P(Event), c_char_p, is_instant=Tru
 
 query_init = function("query_init", None, P(Query))
 query_has_filter = function("query_has_filter", c_bool, P(Query))
+query_check = function("query_check", c_int, c_void_p, P(Query), c_char_p, c_char_p, P(Error))
 time_parse = function("time_parse", c_int, Text, c_uint64, P(c_uint64), P(Error))
 range_lacks = function("range_lacks", c_int, c_void_p, P(Query), c_uint, P(Error))
 past_is_whole = function("past_is_whole", c_int, c_void_p, P(Query), P(Error))

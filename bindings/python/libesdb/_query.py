@@ -106,6 +106,7 @@ class Query:
         q.from_position, q.to_position = _range(from_position, to_position)
         q.from_version, q.to_version = _range(from_version, to_version)
         q.since_us, q.until_us = _range(_epoch_us("since", since), _epoch_us("until", until))
+        self._written_range = tuple(c.string(bound) if isinstance(bound, str) else None for bound in (since, until))
         if isinstance(as_of, int):
             q.as_of = c.number(as_of)
         else:
@@ -134,6 +135,7 @@ class Query:
         self._rest_of_day: Query | None = None
         if isinstance(until, str) and since == until and DAY.fullmatch(until):
             rest = self._rest_of_day = deepcopy(self)
+            rest._written_range = (None, None)
             rest._native.since_us, rest._native.until_us = _after_midnight(until)
             times = _move_times(rest._native, log_time, log_time_format, log_time_only)
             rest._native.match = _match(match, special | {"$log_time": times, "$parse": parse})
@@ -314,7 +316,7 @@ class _Link(Finalized):
         self._finalize = partial(c.link_close, self.native)
 
 
-def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False) -> Any:
+def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False, follows: bool = False) -> Any:
     """A struct esdb_query that the caller may change. Only the store knows a link, or the position of a time."""
     query = as_query(selection)
     if not is_fail_if:
@@ -331,6 +333,9 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
         q.as_of = max(end.value - 1, 0)
         if end.value == 0:  # the store was still empty
             q.limit = 0
+    written_range = (None, None) if follows else query._written_range
+    if not is_fail_if and (q.type_count or any(written_range)):
+        call(c.query_check, db, q, *written_range)
     rest = query._rest_of_day
     if rest is not None and Audience(logs=False).run(_selects_any_event, (rest, db)):
         advice = "until needs the time 23:59:59.999999 to include them"

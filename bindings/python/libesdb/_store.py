@@ -451,7 +451,8 @@ class Store:
         query = as_query(query)
         check_can_follow(query)
         handle = self._borrow(consistent)
-        return self._reader(handle, encode_query(query, handle.db), after, has_range(query), follows=True, timeout=timeout)
+        q = encode_query(query, handle.db, follows=True)
+        return self._reader(handle, q, after, has_range(query), follows=True, timeout=timeout)
 
     @overload
     def subscribe(

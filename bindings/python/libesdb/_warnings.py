@@ -1,13 +1,16 @@
 """Each call of a Store, reader and subscription has an audience of its own, which hears only the warnings that it causes."""
 
+import re
 from collections.abc import Callable, Iterable
 from ctypes import addressof, c_void_p
 from typing import Any, TypeVar
 
 from . import _native as c
-from ._errors import TELL_CONTEXT, call, log_all, make_tell
+from ._errors import TELL_CONTEXT, Incomplete, call, log_all, make_tell, split_warning
 
 T = TypeVar("T")
+
+REFUSAL = re.compile(r'(?:the result may be wrong; .* no_warn="|strict mode does not accept the warning )([a-z,-]+)')
 
 
 def warn(name: str, text: str) -> None:
@@ -33,7 +36,7 @@ class Audience:
         self.texts: list[bytes] = []
         self.tell = make_tell(self.texts)
         self._logs = logs
-        self._has_logged = False
+        self._logged: dict[str, str] = {}  # the latest message of each name
         self._no_warn = no_warn
         self._native = c.Audience()
         self._swap_in = (c_void_p(addressof(self._native)),)
@@ -42,7 +45,7 @@ class Audience:
     @property
     def may_refuse(self) -> bool:
         """False saves the time that refuse_doubts() takes."""
-        return self.is_strict or self._has_logged or bool(self.texts)
+        return self.is_strict or bool(self._logged) or bool(self.texts)
 
     def accepts(self, name: str) -> bool:
         """Returns whether the program or its environment has silenced the warning."""
@@ -56,12 +59,22 @@ class Audience:
         try:
             previous.extend(map(c.audience_swap, self._swap_in))
             return action(*arguments)
+        except Incomplete as error:
+            self._add_causes(error)
+            raise
         finally:
             if previous:
                 c.audience_swap(previous[0])
             if self.texts and self._logs:
-                self._has_logged = True
+                self._logged.update(map(split_warning, self.texts))
                 log_all(self.texts)
+
+    def _add_causes(self, error: Incomplete) -> None:
+        """The library names only the warnings, whose texts are in a log that a program may never show."""
+        if refusal := REFUSAL.match(str(error)):
+            messages = self._logged | dict(map(split_warning, self.texts))
+            causes = [messages[name] for name in refusal[1].split(",") if name in messages]
+            error.args = ("; ".join([*causes, str(error)]),)
 
 
 class Audiences:
