@@ -234,7 +234,7 @@ reasons() {
 @test "wrong definitions and wrong usage are refused, and nothing is written" {
     run -2 esdb-link create l s --jq '.) , (.'
     run -2 esdb-link create l s --select '.a ||' --jq .
-    run -2 esdb-link create l s -v --select .a --jq .
+    run -2 esdb-link create l s -v --select .data.a --jq .
     run -2 esdb-link create l s --partition 1/2
     run -2 esdb-link create l --jq .
     run -2 esdb-link create l s --jq . --jq .
