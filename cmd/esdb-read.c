@@ -89,6 +89,9 @@ static const struct cmd_tool tool = {
         "For a name with spaces or signs, leave out the first dot: --count-by 'data.Payment Kind'\n"
         "Keys, statistics and --top-by may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
+        "Archived events are included. The exit status is 9 if an archive is away, or if --since, --from or "
+        "--versions\n"
+        "reaches events that retention has destroyed.\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
         "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
@@ -106,10 +109,8 @@ static const struct cmd_tool tool = {
 struct answer {
     bool count_only, any, exit_status;
     bool ranks_events; /* --top without groups */
-    bool has_range;    /* on the command line */
-    bool with_archive, no_pager;
-    const char *where;     /* of archives; NULL: the store knows where */
-    esdb_archive *archive; /* NULL: none */
+    bool no_pager;
+    esdb_archive *archive; /* NULL: the read needs none */
     esdb_tally *tally;     /* --count-by and statistics; owned */
     struct cmd_progress progress;
     uint64_t end;          /* of the store, for the progress; 0: none is shown */
@@ -162,8 +163,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     a->any = cmd_has("any");
     a->exit_status = cmd_has("exit-status");
     a->no_pager = cmd_has("no-pager");
-    a->with_archive = cmd_has("with-archive");
-    a->where = cmd_archive_where("with-archive");
+    cmd_refuse_both("with-archive", "no-archive");
+    (void)cmd_archive_where("with-archive"); /* refuses an invalid URL */
     a->explains = cmd_has("explain");
     a->explains_in_json = cmd_choice("explain", "text, json") == 1;
     a->threads = (unsigned)cmd_number_in("threads", 1, THREADS_MAX, cmd_is_served()); /* servers have their own */
@@ -184,7 +185,6 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         q->limit = 1;
     cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
-    a->has_range = es_query_has_range(q);
     if (a->tally)
         es_tally_use_log_time(a->tally, cmd_log_time());
     if (a->explains) /* JSON on standard error is for a program */
@@ -234,6 +234,8 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     if (x.select[0])
         cmd_message("select: %s, jq was asked about %" PRIu64 " events", x.select, x.asked_jq);
     cmd_message("segments: %" PRIu64 " read, %" PRIu64 " skipped", x.segments_read, x.segments - x.segments_read);
+    if (a->archive)
+        cmd_message("archives: read too; the figures are those of the log");
     cmd_message("events: %" PRIu64 " looked at, %" PRIu64 " matched, %.1f ms", x.events_read, x.events,
                 (double)us / 1000);
 }
@@ -246,7 +248,7 @@ static bool is_silent(const struct answer *a) {
 /* Shows progress while nothing is printed, or the output goes to a file. For this, the cursor pauses regularly. */
 static void begin_progress(esdb *db, struct esdb_query *q, struct answer *a) {
     cmd_progress_begin(&a->progress, "read");
-    if (a->progress.off || (q->flags & ESDB_REVERSE && !a->with_archive) || esdb_end_position(db, &a->end, NULL) != 0)
+    if (a->progress.off || esdb_end_position(db, &a->end, NULL) != 0)
         return;
     q->step_max = PROGRESS_EVENTS;
     if (q->to_position < a->end)
@@ -260,6 +262,8 @@ static void show_progress(struct answer *a, const struct esdb_query *q, const es
 
     a->progress_due = a->count + PROGRESS_EVENTS;
     if (a->count > 0 && !is_silent(a) && (fstat(STDOUT_FILENO, &st) != 0 || !S_ISREG(st.st_mode)))
+        return;
+    if (!merged && q->flags & ESDB_REVERSE)
         return;
     if (!merged || !es_archive_cursor_position(merged, &position))
         position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(stored);
@@ -334,17 +338,21 @@ static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_curs
     es_cursor_use_threads(stored, a->threads, purpose, subject);
 }
 
-/* Opens the cursor that adds archived events. The position at the time of --as-of may be among removed events. */
+static struct es_read_purpose purpose_of(const struct answer *a) {
+    return (struct es_read_purpose){.decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only};
+}
+
+/* Adds the archived events, if the read needs any. The position at the time of --as-of may be among removed events. */
 static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, esdb_cursor *stored,
                        esdb_archive_cursor **out, struct esdb_error *err) {
     struct esdb_query then = *q;
     uint64_t as_of_us;
 
-    then.flags |= ESDB_ON_DEMAND;
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
-    int rc = a->archive ? 0 : cmd_archive_open_for_reader(db, a->where, &a->archive, err);
-    return rc == 0 ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
+    int rc = a->archive ? 0 : cmd_archive_open_if_needed(db, q, purpose_of(a), &a->archive, err);
+    then.flags |= ESDB_ON_DEMAND;
+    return rc == 0 && a->archive ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
 
 /* Returns ES_EXIT_INVALID after a message if --select failed on events. */
@@ -362,30 +370,11 @@ static bool can_continue(int rc, const struct esdb_query *q) {
     return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
 }
 
-/* What is left of a log is a fair answer, unless the reader continues at a position, or decides on the result. A count or
- * statistic does not show where its events begin, and a range is expected to be whole, so there removals are mentioned. */
-static void warn_of_removals(esdb *db, const struct esdb_query *q, const struct answer *a) {
-    const bool has_position = cmd_has("from") && es_parse_position(cmd_text("from"), &(uint64_t){0}, NULL) == 0;
-    const bool has_start = has_position || (cmd_has("versions") && q->from_version > 0);
-    const bool decides = cmd_seen_is_given();
-    const struct es_read_purpose purpose = {.decides = decides,
-                                            .takes_what_is_left = !decides,
-                                            .only_counts = a->any || a->count_only,
-                                            .archive = a->archive};
-    const bool needs_all = decides || (is_silent(a) && es_audience()->is_strict);
+/* What is left of a log is a fair answer, unless the reader has said where it begins, or decides on the result. */
+static bool lacks_events(esdb *db, const struct esdb_query *q, const struct answer *a) {
+    const bool needs_all = cmd_has("since") || cmd_has("from") || cmd_has("versions") || cmd_seen_is_given();
 
-    if (q->as_of < UINT64_MAX && !a->with_archive) /* it has a stricter check, which knows of no deleted archives */
-        return;
-    if (needs_all && es_warn_of_missing_events(db, q, purpose))
-        return;
-    if (has_start && !a->with_archive)
-        (void)es_warn_if_overtaken(db, q, NULL); /* the read reports errors */
-    if (needs_all || !es_wants_mention_of_removals())
-        return;
-    if (is_silent(a) && cmd_stdout()->terminal)
-        es_warn_of_missing_events(db, q, purpose);
-    else if (a->has_range)
-        es_mention_removals_in_range(db, q, purpose);
+    return needs_all && es_check_missing_events(db, q, purpose_of(a), a->archive) != 0;
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
@@ -399,13 +388,13 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     out->writes_behind = true;
     begin_progress(db, q, a);
     rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
-    if (rc == 0 && a->with_archive)
+    if (rc == 0)
         rc = open_merged(db, q, a, stored, &merged, &err);
-    if (rc != 0) {
+    if (rc != 0 || lacks_events(db, q, a)) {
+        esdb_archive_cursor_close(merged);
         esdb_cursor_close(stored);
-        return cmd_report(rc, &err);
+        return rc != 0 ? cmd_report(rc, &err) : cmd_stop_after_failure();
     }
-    warn_of_removals(db, q, a);
     use_threads(a, stored, merged);
     for (;;) {
         rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
@@ -455,7 +444,7 @@ static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a
 
     if (rc == 0)
         es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
-    if (rc == 0 && a->with_archive)
+    if (rc == 0)
         rc = open_merged(db, q, a, stored, &merged, &err);
     if (merged)
         es_archive_cursor_use_threads(merged, a->threads, ES_SCAN_EVENTS, NULL);
@@ -523,7 +512,6 @@ int main(int argc, char **argv) {
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
     past = cmd_check_past_archived(db, a.archive, &q);
-    cmd_warn_of_whole_selection(db, &q, a.archive);
     esdb_archive_close(a.archive);
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
     if (status != ES_EXIT_DAMAGED && past == 0 && !a.any && !cmd_link_selected() &&
@@ -538,7 +526,7 @@ int main(int argc, char **argv) {
     if (status == 0 || (status == ES_EXIT_NOT_FOUND && cmd_has("as-of")))
         cmd_hint_at_times(db, &q, a.count == 0 && !cmd_wants_only_hints(&q));
     if (status == 0)
-        cmd_hint_at_result(db, &q, a.count, !is_silent(&a));
+        cmd_hint_at_result(db, &q);
     if (status == 0 && a.count > 0 && a.count == q.limit)
         cmd_hint_at_limit(db, &q, a.last_position);
     if (status == 0)

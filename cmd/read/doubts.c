@@ -126,31 +126,8 @@ static void hint_at_versions(esdb *db, const struct esdb_query *q) {
                 from, to);
 }
 
-/* ---- removed events ---- */
-
-static void hint_at_removals(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
-    const bool has_only_newest = q->flags & ESDB_REVERSE && count == q->limit;
-    const bool has_start = cmd_has("since") || cmd_has("versions");
-
-    if (cmd_has("with-archive") || cmd_has("from") || !es_wants_mention_of_removals())
-        return;
-    if (count == 0 && esdb_range_lacks(db, q, ESDB_LACK_UNREAD, NULL) == 1)
-        es_hint("retention has removed events in the selected range; %s includes archived ones",
-                ES_ADVICE("--with-archive"));
-    if (count > 0 && is_listing && !has_only_newest && !has_start && q->id_count == 0)
-        es_hint_at_archives(db, q);
-}
-
 bool cmd_wants_only_hints(const struct esdb_query *q) {
     return q->limit == 0 && cmd_client_variable("ROUTE") && cmd_client_variable("WATCHED");
-}
-
-void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_archive *archive) {
-    struct esdb_query whole = *q;
-
-    whole.limit = UINT64_MAX;
-    if (cmd_wants_only_hints(q))
-        es_warn_of_missing_events(db, &whole, (struct es_read_purpose){.archive = archive});
 }
 
 /* Once the web page has found nothing, it asks why, with a request for hints that counts nothing. */
@@ -163,10 +140,9 @@ void cmd_hint_at_names(esdb *db, const struct esdb_query *q, uint64_t count) {
         cmd_suggest_for_found(db, q);
 }
 
-void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing) {
+void cmd_hint_at_result(esdb *db, const struct esdb_query *q) {
     if (!es_is_watched() || q->limit == 0) /* no result was wanted */
         return;
     hint_at_distinct();
     hint_at_versions(db, q);
-    hint_at_removals(db, q, count, is_listing);
 }

@@ -16,16 +16,13 @@ void cmd_hint_at_absent_keys(const esdb_tally *t);
 /* After a read that reached its limit at this position, points out if a count or ranking lacks further events. */
 void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position);
 
-/* Gives the hints after a read that found `count` events, and printed them if it is a listing. */
-void cmd_hint_at_result(esdb *db, const struct esdb_query *q, uint64_t count, bool is_listing);
+/* Gives the hints after a read. */
+void cmd_hint_at_result(esdb *db, const struct esdb_query *q);
 
 /* Checks the names in the question of a read that found `count` events (cmd/select/misspelt.h). */
 void cmd_hint_at_names(esdb *db, const struct esdb_query *q, uint64_t count);
 
 /* Returns whether a request asks for hints and for no events. The web page does so, because it reads a selection in parts. */
 bool cmd_wants_only_hints(const struct esdb_query *q);
-
-/* Warns such a request if the selection lacks events. `archive` is NULL unless archives are included. */
-void cmd_warn_of_whole_selection(esdb *db, const struct esdb_query *q, esdb_archive *archive);
 
 #endif

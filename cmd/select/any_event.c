@@ -17,8 +17,8 @@ bool cmd_selects_any_event(esdb *db, const struct esdb_query *q) {
     int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err);
 
     on_demand.flags |= ESDB_ON_DEMAND;
-    if (rc == 0 && cmd_has("with-archive"))
-        rc = cmd_archive_open_for_reader(db, cmd_archive_where("with-archive"), &archive, &err);
+    if (rc == 0)
+        rc = cmd_archive_open_if_needed(db, q, (struct es_read_purpose){.only_counts = true}, &archive, &err);
     if (archive)
         rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, &err);
     if (rc == 0)

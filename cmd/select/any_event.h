@@ -4,7 +4,7 @@
 
 #include "libcore/esdb.h"
 
-/* Returns whether the query selects an event, and gives no warnings. The tool has --with-archive, which applies. */
+/* Returns whether the query selects an event, and gives no warnings. The tool's --with-archive and --no-archive apply. */
 bool cmd_selects_any_event(esdb *db, const struct esdb_query *q);
 
 /* The same for the archives alone. */

@@ -8,6 +8,7 @@
 #include "cmd/config/config.h"
 #include "cmd/process/served.h"
 #include "format/text/hex.h"
+#include "libcore/base/error.h"
 
 #define PLACES_MAX 64
 
@@ -87,10 +88,22 @@ void cmd_pass_on_configured_archive(void) {
 
 int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err) {
     const char *of_server = getenv(SERVERS_ARCHIVE);
+    if (cmd_client_variable("NO_ARCHIVES"))
+        return es_fail(err, ESDB_EDENIED, "the token does not cover the archived copies that an earlier link has made");
     if (where)
         return esdb_archive_open(db, where, ESDB_READ, out, err);
     if (!of_server)
         return es_archive_open_set(db, cmd_configured_archive(), ES_HIDE_NO_LOCATION, out, err);
     const enum es_hidden_locations hidden = cmd_client_variable("reads_all") ? ES_HIDE_COMMANDS : ES_HIDE_ALL_LOCATIONS;
     return es_archive_open_set(db, of_server[0] ? of_server : NULL, hidden, out, err);
+}
+
+int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive **out,
+                               struct esdb_error *err) {
+    const char *where = cmd_archive_where("with-archive");
+    struct esdb_query at_once = *q;
+    at_once.step_max = 0;
+    if (cmd_has("no-archive") || (!where && !es_read_needs_archives(db, &at_once, purpose)))
+        return 0;
+    return cmd_archive_open_for_reader(db, where, out, err);
 }

@@ -5,6 +5,7 @@
 #include "cmd/options/arguments.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_set.h"
+#include "libcore/ops/reader_checks.h"
 
 /* Returns the place of archives that an option names: a folder, exec:CMD, or file:/FOLDER, which is converted to the
  * folder in the same memory. Exits 2 after a message if such a URL is invalid or names another host. Returns NULL if it
@@ -17,8 +18,14 @@ const char *cmd_archive_operand(const char *action, char *operand);
 /* Opens the place of archives; where NULL: the default one. Returns 0, or an exit status after a message. */
 int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive **out);
 
-/* Opens `where`, or if that is NULL, all locations of the store. Returns the library's result. */
+/* Opens `where`, or if that is NULL, all locations of the store. Returns the library's result. ESDB_EDENIED: the server has
+ * found that its client may not read what archives would add, so call this only when they are needed. */
 int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err);
+
+/* For a tool with --with-archive and --no-archive: opens the location that is named, or else all of them if the read needs any.
+ * Otherwise *out stays as it is. Open the cursor of the log first. */
+int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive **out,
+                               struct esdb_error *err);
 
 /* Returns a request to audit the store's directories, the configured location, and those of an option (NULL: none). */
 struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);

@@ -331,6 +331,15 @@ static bool has_found_nothing(const esdb_cursor *cursor) {
     return x.events == 0;
 }
 
+static struct es_follower_start start_of(const struct tail *t) {
+    return (struct es_follower_start){.last = t->from_last ? t->last : UINT64_MAX,
+                                      .epoch_us = t->from.epoch_us,
+                                      .position = t->from.position,
+                                      .is_named = t->from.is_position || t->from.epoch_us > 0 || t->q.since_us > 0,
+                                      .is_bounded = t->until_end,
+                                      .wants_only_log = cmd_has("no-archive")};
+}
+
 int cmd_tail_follow(esdb *db, struct tail *t) {
     struct esdb_error err = {0};
     const struct esdb_query asked = t->q;
@@ -343,11 +352,8 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     if ((rc = find_range(t, db, &missing, &err)) != 0)
         return cmd_report(rc, &err);
     cmd_warn_of_unix_time(db, "from");
-    if (!t->has_cursor && t->has_from && t->from.is_position)
-        (void)es_warn_if_overtaken(db, &t->q, NULL); /* the read reports errors */
-    if (!t->has_cursor)
-        es_mention_removals_to_follower(db, &asked, t->from.position, t->from.epoch_us,
-                                        t->from_last ? t->last : UINT64_MAX);
+    if (!t->has_cursor && (rc = es_check_follower_start(db, &asked, start_of(t), &err)) != 0)
+        return cmd_report(rc, &err);
     if (!t->has_cursor && es_is_watched())
         t->unchecked_start_us = t->has_from ? t->from.epoch_us : asked.since_us;
     if ((status = cmd_tail_check_doubts()) != 0)

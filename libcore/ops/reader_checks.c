@@ -1,14 +1,15 @@
 /* reader_checks.c: see reader_checks.h. */
 #include "libcore/ops/reader_checks.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/archive/archive.h"
-#include "libcore/archive/locations/locations.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/union.h"
@@ -103,88 +104,49 @@ void es_fold_advise_options(esdb_fold *f) {
     f->advises_options = true;
 }
 
-static bool has_heard_of_removals(void) {
-    return es_audience()->heard & ES_WARNING_BIT(ES_WARN_REMOVED_EVENTS);
+/* ---- removed events ---- */
+
+/* Marks the ids of the query that an event has, and returns whether all are marked. */
+static bool mark_id(const struct esdb_query *q, const struct esdb_event *e, bool *is_found, size_t *count) {
+    for (size_t i = 0; i < q->id_count; i++) {
+        if (!is_found[i] && fmt_text_equal(q->ids[i], e->event_id)) {
+            is_found[i] = true;
+            ++*count;
+        }
+    }
+    return q->id_count > 0 && *count == q->id_count;
 }
 
-int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    int rc = has_heard_of_removals() ? 0 : esdb_range_lacks(db, q, ESDB_LACK_UNREAD, &why);
-
-    if (rc != 1)
-        return es_pass_on(err, rc, &why);
-    es_warn(ES_WARN_REMOVED_EVENTS, "%s", why.text);
-    return 0;
-}
-
-/* Returns whether the query has enough events for its limit. Then its range ends at the last of them. */
-static bool narrow_to_limit(esdb *db, esdb_archive *archive, struct esdb_query *q) {
-    struct esdb_event e;
-    esdb_cursor *cursor = NULL;
-    esdb_archive_cursor *merged = NULL;
-    uint64_t found = 0;
-
-    if (q->limit == UINT64_MAX)
+/* Reads the events of a query, with those of `archive` unless that is NULL. Returns whether they settle its answer. Otherwise, if
+ * they fill its limit, the range of *q ends at the last of them. */
+static bool is_settled(esdb *db, esdb_archive *archive, struct esdb_query *q, struct es_read_purpose purpose) {
+    if (q->limit == UINT64_MAX && q->id_count == 0)
         return false;
-    q->step_max = 0;
 
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
     struct esdb_query archived = *q;
-    int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
+    struct esdb_event e;
+    esdb_cursor *cursor = NULL;
+    esdb_archive_cursor *merged = NULL;
+    bool *is_found = calloc(q->id_count + 1, sizeof *is_found), has_ids = false;
+    size_t id_count = 0;
+    uint64_t found = 0;
+    int rc = is_found ? esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL) : -ENOMEM;
 
     archived.flags |= ESDB_ON_DEMAND;
     if (rc == 0 && archive)
         rc = esdb_archive_cursor_merge(archive, &archived, cursor, &merged, NULL);
-    while (rc == 0 && found < q->limit &&
-           (merged ? esdb_archive_cursor_next(merged, &e, NULL) : esdb_cursor_next(cursor, &e, NULL)) == 0)
+    while (rc == 0 && !has_ids && found < q->limit && (q->step_max == 0 || found < q->step_max) &&
+           (merged ? esdb_archive_cursor_next(merged, &e, NULL) : esdb_cursor_next(cursor, &e, NULL)) == 0) {
+        has_ids = mark_id(q, &e, is_found, &id_count);
         if (++found == q->limit)
             *(q->flags & ESDB_REVERSE ? &q->from_position : &q->to_position) = e.position;
+    }
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(cursor);
+    free(is_found);
     es_audience_swap(user);
-    return found == q->limit;
-}
-
-static const char *advise_archives(esdb *db, const struct es_range_check *check) {
-    if (check->found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db))
-        return "--with-archive=WHERE includes archived events from the location WHERE; ";
-    return check->found == ES_NOT_ARCHIVED ? "" : "--with-archive includes archived events; ";
-}
-
-static const char *advise_range(const struct esdb_query *q) {
-    if (!es_union_log_time(q->match).at)
-        return "--since selects a later range";
-    return "their logged times are unknown; if they are too old to matter, add --no-warn removed-events, or "
-           "--from TIME to begin with what was appended then";
-}
-
-bool es_wants_mention_of_removals(void) {
-    return (es_audience()->is_strict || es_is_watched()) && !es_is_accepted(ES_WARN_REMOVED_EVENTS) &&
-           !has_heard_of_removals();
-}
-
-static void tell_of_lack(struct es_read_purpose purpose, enum es_warning w, const char *text) {
-    if (purpose.takes_what_is_left && !es_audience()->is_strict)
-        es_hint("%s", text);
-    else
-        es_warn(w, "%s", text);
-}
-
-void es_mention_removal(const char *text) {
-    tell_of_lack((struct es_read_purpose){.takes_what_is_left = true}, ES_WARN_REMOVED_EVENTS, text);
-}
-
-static void warn_with_advice(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
-                             const struct es_range_check *check, enum es_warning w, const char *lack) {
-    const bool needs_read = purpose.follows && check->found != ES_NOT_ARCHIVED;
-    char text[ES_WARNING_ROOM];
-
-    if (purpose.decides)
-        snprintf(text, sizeof text, "%s (" ES_DECISION_ADVICE ")", lack);
-    else
-        snprintf(text, sizeof text, "%s (%s%s%s)", lack, needs_read ? "following omits archives, but a read with " : "",
-                 ES_ADVICE(advise_archives(db, check)), ES_ADVICE(advise_range(q)));
-    tell_of_lack(purpose, w, text);
+    return has_ids || (found == q->limit && purpose.only_counts);
 }
 
 /* An archive that is missing although nobody deleted it is left to the read, which fails. */
@@ -198,86 +160,99 @@ static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archi
     return rc == ESDB_EINCOMPLETE && esdb_archive_is_whole(archive, q, NULL) == 1 ? 0 : rc;
 }
 
-/* Of several removals, the warning names one that was archived, because the reader can still get those events. */
-static void prefer_archived(esdb *db, const struct esdb_query *q, struct es_range_check *check,
-                            struct esdb_error *why) {
-    struct es_range_check archived = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
-    struct esdb_error other = {0};
-
-    if (check->reason != ESDB_LACK_REMOVED || check->reads_archives || check->found != ES_NOT_ARCHIVED)
-        return;
-    if (es_range_check(db, q, &archived, &other) == ESDB_EINCOMPLETE) {
-        *check = archived;
-        *why = other;
-    }
-}
-
-static bool warn_of_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, enum esdb_lack reason) {
-    const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
-    struct es_range_check check = {.reason = reason, .reads_archives = purpose.archive != NULL};
+/* The newest event is the right one without the oldest. Only a range that lacks events pays for this second read. */
+static int check_answer(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
+                        struct es_range_check check, struct esdb_error *why) {
     struct esdb_query covered = *q;
+    const int rc = check_range(db, q, archive, &check, why);
+
+    if (rc == 0 || is_settled(db, archive, &covered, purpose))
+        return 0;
+    if (covered.from_position == q->from_position && covered.to_position == q->to_position)
+        return rc;
+    *why = (struct esdb_error){0};
+    return check_range(db, &covered, archive, &check, why);
+}
+
+static const struct es_range_check archived_events = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
+
+/* What was archived after as_of is read from the log, until compaction removes it there. */
+bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
     struct esdb_error why = {0};
-    int rc = check_range(db, q, purpose.archive, &check, &why);
 
-    /* The newest event is the right one without the oldest. Only a store that lacks events pays for this second read. */
-    if (rc == ESDB_EINCOMPLETE && narrow_to_limit(db, purpose.archive, &covered)) {
-        why = (struct esdb_error){0};
-        rc = purpose.only_counts ? 0 : check_range(db, &covered, purpose.archive, &check, &why);
-    }
-    if (rc == ESDB_EINCOMPLETE) {
-        prefer_archived(db, &covered, &check, &why);
-        warn_with_advice(db, q, purpose, &check, w, why.text);
-    } else if (rc != 0) {
-        char text[ES_WARNING_ROOM];
-
-        snprintf(text, sizeof text, "cannot tell whether events were removed: %s", why.text);
-        tell_of_lack(purpose, w, text);
-    }
-    return rc != 0;
+    return check_answer(db, q, purpose, NULL, archived_events, &why) != 0 ||
+           (q->limit > 0 && esdb_past_is_whole(db, q, NULL) == 1);
 }
 
-bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
-    warn_of_lack(db, q, purpose, ESDB_LACK_LOST);
-    return warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
+static const char *advise_range(const struct esdb_query *q, struct es_read_purpose purpose, enum es_warning w) {
+    if (purpose.decides)
+        return ES_DECISION_ADVICE;
+    if (w == ES_WARN_REMOVED_EVENTS && es_union_log_time(q->match).at)
+        return ES_ADVICE("their logged times are unknown; --from TIME begins with what was appended then");
+    return "select a later range";
 }
 
-bool es_query_has_range(const struct esdb_query *q) {
-    const struct esdb_text logged = es_union_log_time(q->match);
+static int fail_on_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
+                        enum esdb_lack reason) {
+    const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
+    const struct es_range_check check = {.reason = reason, .reads_archives = true};
+    struct esdb_error why = {0};
+    const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, check, &why);
 
-    if (q->from_position > 0 || q->from_version > 0 || q->since_us > 0)
-        return true;
-    if (q->to_position < UINT64_MAX || q->to_version < UINT64_MAX || q->until_us < UINT64_MAX)
-        return true;
-    return logged.at && (fmt_json_get(logged, "since_us").at || fmt_json_get(logged, "until_us").at);
+    if (rc == ESDB_EINCOMPLETE)
+        return es_failure(w, "%s (%s)", why.text, advise_range(q, purpose, w));
+    return rc == 0 ? 0 : es_failure(w, "cannot tell whether events are missing: %s", why.text);
 }
 
-void es_mention_removals_in_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
-    purpose.takes_what_is_left = true;
-    if (es_wants_mention_of_removals())
-        warn_of_lack(db, q, purpose, ESDB_LACK_REMOVED);
+int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
+                            esdb_archive *archive) {
+    struct esdb_query at_once = *q;
+
+    at_once.step_max = 0;
+
+    const int lost = fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_LOST);
+    const int removed = fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_REMOVED);
+
+    return lost != 0 ? lost : removed;
 }
 
-void es_mention_removals_to_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
-                                     uint64_t last) {
+int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
+                            struct esdb_error *err) {
+    const struct es_read_purpose lists = {0};
+    const bool takes_last = start.last < UINT64_MAX;
     struct esdb_query range = *q;
+    struct esdb_error why = {0};
 
-    range.from_position = from_us > 0 ? 0 : from_position;
-    range.since_us = MAX(q->since_us, from_us);
-    if (last < UINT64_MAX) {
-        range.from_position = 0;
+    if (takes_last ? !start.is_bounded : start.epoch_us == 0 && start.position == ESDB_FROM_END)
+        return 0;
+    range.step_max = 0;
+    range.since_us = MAX(q->since_us, start.epoch_us);
+    if (takes_last) {
         range.flags |= ESDB_REVERSE;
-        range.limit = last;
+        range.limit = start.last;
+    } else if (start.epoch_us == 0) {
+        range.from_position = MAX(q->from_position, start.position);
     }
-    if (range.from_position != ESDB_FROM_END && es_query_has_range(&range))
-        es_mention_removals_in_range(db, &range, (struct es_read_purpose){.follows = true});
+
+    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, archived_events, &why);
+
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail(err, rc, "%s (they were archived, and a follower cannot read archives; %s)", why.text,
+                       ES_ADVICE("a plain read includes them, and --no-archive follows without them"));
+    if (rc == 0 && start.is_named)
+        (void)es_check_missing_events(db, &range, lists, NULL);
+    return es_pass_on(err, rc, &why);
 }
 
-void es_hint_at_archives(esdb *db, const struct esdb_query *q) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
+bool es_wants_mention_of_removals(void) {
+    return (es_audience()->is_strict || es_is_watched()) && !es_is_accepted(ES_WARN_REMOVED_EVENTS);
+}
 
-    if (es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE)
-        es_hint("older events were archived; %s%s includes them", ES_ADVICE("--with-archive"),
-                check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db) ? "=WHERE" : "");
+void es_mention_removal(const char *text) {
+    if (es_audience()->is_strict)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s", text);
+    else
+        es_hint("%s", text);
 }
 
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {

@@ -4,42 +4,45 @@
 
 #include "libcore/esdb.h"
 
-/* Warns if retention has overtaken a reader that continues at the start of the query's range. A position, unlike a bookmark,
- * does not say what its reader has seen, so that is no error. */
-int es_warn_if_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err);
-
 /* Lets the warnings of a fold advise options of esdb-fold, which would be of no use to a program. */
 void es_fold_advise_options(esdb_fold *f);
 
+/* ---- removed events ----
+ *
+ * A read lacks only those removed events of its range that could change its answer. None can once the events that it finds have
+ * filled its limit, or have all of its ids. */
+
 struct es_read_purpose {
-    bool decides;            /* an append will rest on the result (--seen) */
-    bool only_counts;        /* it does not matter which events fill the query's limit */
-    bool follows;            /* so it cannot read archives */
-    bool takes_what_is_left; /* the rest of a log is a true answer: see es_mention_removal() */
-    esdb_archive *archive;   /* whose events the read adds; NULL: none */
+    bool decides;     /* an append will rest on the result (--seen) */
+    bool only_counts; /* it does not matter which events fill the query's limit */
 };
 
-/* Warns if the result of a read may lack events, as a fold of the same range would. Returns whether some may have been removed. */
-bool es_warn_of_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
+/* Returns whether a read must open archives; true if in doubt. It touches none. Ask after opening the cursor of the log, which
+ * reports what is removed later. To see whether the log fills a limit, this reads it, but for at most one step of the query. */
+bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
 
-/* Returns whether the query limits positions, versions or times. Ask before adding limits that the user did not write. */
-bool es_query_has_range(const struct esdb_query *q);
+/* For a read that has a start, or that decides: gives a failure if it needs events that were destroyed or lost, and returns the
+ * result of es_failure(). A read of whatever is left must not ask. `archive` is NULL unless the read has opened archives. */
+int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
+                            esdb_archive *archive);
 
-/* What retention has left is a true answer, so the text is only a hint. A strict audience wants all events, and gets it as a note.
- * Ask es_wants_mention_of_removals() first. */
+/* Where a follower without a bookmark begins. */
+struct es_follower_start {
+    uint64_t last;     /* with so many of the newest events; UINT64_MAX: at the time or position */
+    uint64_t epoch_us; /* 0: at the position */
+    uint64_t position; /* may be ESDB_FROM_END */
+    bool is_named;     /* the user has written a position, a time or versions, and not only "start" */
+    bool is_bounded;   /* it stops at the end of the log, so its last events are an answer, and not just context */
+    bool wants_only_log;
+};
+
+/* A follower cannot read archives. Returns ESDB_EINCOMPLETE if it would leave out archived events. Otherwise, if the start is
+ * named, this gives the failures of es_check_missing_events(), but returns 0. */
+int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
+                            struct esdb_error *err);
+
 bool es_wants_mention_of_removals(void);
 void es_mention_removal(const char *text);
-
-/* Mentions removed events in the range of the query that could change the answer. */
-void es_mention_removals_in_range(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
-
-/* The same for a follower without a bookmark, if it has a range. It begins with the `last` events of its query, unless that is
- * UINT64_MAX; otherwise at `from_us`, unless that is 0; otherwise at `from_position`. */
-void es_mention_removals_to_follower(esdb *db, const struct esdb_query *q, uint64_t from_position, uint64_t from_us,
-                                     uint64_t last);
-
-/* Gives a hint if events in the range of the query were moved to archives. */
-void es_hint_at_archives(esdb *db, const struct esdb_query *q);
 
 /* Gives a hint if the query upcasts as of an earlier position, with schemas that have changed since. */
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q);

@@ -172,23 +172,19 @@ bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const
 
 /* ---- searching ---- */
 
-/* Reads a record for somebody who wants what was recorded from a position on. If the records that a summary replaces are
- * older than that, only what it adds is news. */
-static bool read_news(const struct esdb_event *e, uint64_t from, struct es_removal *out) {
-    if (!es_removal_read(e, out))
-        return false;
-    if (out->replaced_position == 0 || out->replaced_position >= from)
-        return true;
-    out->first_version = out->added_version;
-    out->first_position = out->added_position;
-    out->first_epoch_us = out->added_epoch_us;
-    return out->first_version <= out->last_version;
-}
-
 static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
     return r->last_position >= q->from_position && r->first_position <= q->to_position &&
            r->last_version >= q->from_version && r->first_version <= q->to_version && r->last_epoch_us >= q->since_us &&
            r->first_epoch_us <= q->until_us;
+}
+
+bool es_removal_concerns(struct es_removal *r, uint64_t from, const struct esdb_query *q) {
+    if (r->replaced_position == 0 || r->replaced_position >= from)
+        return overlaps(r, q);
+    r->first_version = r->added_version;
+    r->first_position = r->added_position;
+    r->first_epoch_us = r->added_epoch_us;
+    return r->first_version <= r->last_version && overlaps(r, q);
 }
 
 /* Returns the "$meta:" stream of the only stream that the filter names. Its `at` is NULL if there is no such stream. */
@@ -196,6 +192,31 @@ static struct esdb_text only_meta_stream(const struct es_stream_filter *f, char 
     if (f->flags & (ESDB_ALL | ESDB_REGEX) || f->stream_count != 1 || !f->streams[0].literal)
         return fmt_text(NULL);
     return fmt_name_join(room, FMT_META_PREFIX, (struct esdb_text){f->streams[0].text, f->streams[0].len});
+}
+
+static int each_among(esdb *db, const struct esdb_query *records, struct es_stream_filter *streams,
+                      const struct esdb_query *q,
+                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
+                      struct esdb_error *err) {
+    esdb_cursor *c;
+    int rc = es_cursor_open(db, records, NULL, &c, err);
+    if (rc < 0)
+        return rc;
+    while (rc == 0) {
+        struct esdb_error why = {0};
+        struct esdb_event e;
+        struct es_removal r;
+        int next = esdb_cursor_next(c, &e, &why);
+        if (next == ESDB_END)
+            break;
+        if (next < 0 && next != ESDB_ECORRUPT)
+            rc = es_fail(err, next, "%s", why.text);
+        else if (next == 0 && es_removal_read(&e, &r) && es_removal_concerns(&r, records->from_position, q) &&
+                 es_stream_filter_wants(streams, r.stream))
+            rc = fn(context, &r, err);
+    }
+    esdb_cursor_close(c);
+    return rc;
 }
 
 int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
@@ -214,32 +235,7 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
         records.streams = &meta;
         records.flags |= ESDB_LITERAL;
     }
-    return es_removals_among(db, &records, streams, q, fn, context, err);
-}
-
-int es_removals_among(esdb *db, const struct esdb_query *records, struct es_stream_filter *streams,
-                      const struct esdb_query *q,
-                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
-                      struct esdb_error *err) {
-    esdb_cursor *c;
-    int rc = es_cursor_open(db, records, NULL, &c, err);
-    if (rc < 0)
-        return rc;
-    while (rc == 0) {
-        struct esdb_error why = {0};
-        struct esdb_event e;
-        struct es_removal r;
-        int next = esdb_cursor_next(c, &e, &why);
-        if (next == ESDB_END)
-            break;
-        if (next < 0 && next != ESDB_ECORRUPT)
-            rc = es_fail(err, next, "%s", why.text);
-        else if (next == 0 && read_news(&e, records->from_position, &r) && overlaps(&r, q) &&
-                 es_stream_filter_wants(streams, r.stream))
-            rc = fn(context, &r, err);
-    }
-    esdb_cursor_close(c);
-    return rc;
+    return each_among(db, &records, streams, q, fn, context, err);
 }
 
 struct missed {

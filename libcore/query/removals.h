@@ -42,17 +42,15 @@ bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const
 /* Writes the metadata. */
 void es_removal_put(const struct es_removal *r, struct es_buffer *out);
 
+/* Returns whether a removal overlaps the positions, versions and times of q, for somebody who wants what was recorded from a
+ * position on. If the records that a summary replaces are older than that, *r is first cut to what it adds. */
+bool es_removal_concerns(struct es_removal *r, uint64_t from, const struct esdb_query *q);
+
 /* Calls fn for each removal that was recorded at positions from .. to, concerns a stream of `streams`, and overlaps the
  * positions, versions and times of q. Stops at the first result other than 0, and returns it. Skips damage. */
 int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from, uint64_t to,
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err);
-
-/* The same for the removals that a query of "$meta:" streams finds. */
-int es_removals_among(esdb *db, const struct esdb_query *records, struct es_stream_filter *streams,
-                      const struct esdb_query *q,
-                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
-                      struct esdb_error *err);
 
 /* Returns ESDB_EINCOMPLETE if such a removal was recorded at or after the position `from`, and before `end`. */
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,

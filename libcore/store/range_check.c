@@ -55,8 +55,7 @@ static int check_archive(const struct search *s, const struct es_removal *r, str
                           effect_on_result(&s->range, r->stream));
 }
 
-static int check_removal(void *context, const struct es_removal *r, struct esdb_error *err) {
-    const struct search *s = context;
+static int check_removal(const struct search *s, const struct es_removal *r, struct esdb_error *err) {
     struct es_stream_tombstones now;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
@@ -133,15 +132,14 @@ static bool may_reach(esdb *db, const struct esdb_query *q, struct esdb_text str
     return !find_trace(db, stream, last + 1, &t) || (t.position > q->from_position && t.epoch_us >= q->since_us);
 }
 
-static int check_truncation(void *context, const struct esdb_event *e, struct esdb_error *err) {
-    struct search *s = context;
+/* A truncation on request hides archived events too. One that does not is by the retention of version 0.1, whose records do not
+ * say whether it has archived the events. */
+static int check_truncation(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_stream_tombstones now;
-    struct es_removal by_retention;
     uint64_t before;
     int64_t passed = -1; /* the last version before the range */
-    if (es_removal_read(e, &by_retention) || !es_json_number(e->data, "truncated_before", &before) ||
-        !es_stream_filter_wants(&s->streams, stream) || ends_before_range(e, &s->range))
+    if (!es_json_number(e->data, "truncated_before", &before) || ends_before_range(e, &s->range))
         return 0;
     int rc = es_tombstones_of(s->db, stream, s->range.as_of + 1, &now, err);
     if (rc == 0 && s->range.from_position > 0)
@@ -149,11 +147,38 @@ static int check_truncation(void *context, const struct esdb_event *e, struct es
     if (rc < 0 || now.closed || before <= es_stream_begin(stream, &now) || before <= (uint64_t)(passed + 1) ||
         !may_reach(s->db, &s->range, stream, es_stream_begin(stream, &now), before - 1))
         return rc;
+    if (s->check->only_archived && before <= now.archived_from)
+        return 0;
+    if (s->check->only_archived)
+        s->check->found = ES_ARCHIVED_ELSEWHERE;
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
                           effect_on_result(&s->range, stream));
 }
 
 /* ---- which records to search ---- */
+
+/* Limits the query to the "$meta:" streams of a selection without patterns, and returns whether it has. The query then refers to
+ * `memory` and `list`. */
+static bool narrow_to_named(const struct search *s, struct esdb_query *records, struct es_pool *memory,
+                            struct es_buffer *list) {
+    const struct es_stream_filter *f = &s->streams;
+    if (f->flags & (ESDB_ALL | ESDB_REGEX) || f->stream_count == 0)
+        return false;
+    for (size_t i = 0; i < f->stream_count; i++) {
+        char room[FMT_NAME_ROOM];
+        const struct es_pattern *p = &f->streams[i];
+        struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, (struct esdb_text){p->text, p->len});
+        if (!p->literal || !meta.at || es_pool_keep(memory, &meta) != 0 ||
+            es_buffer_add(list, &meta, sizeof meta) != 0) {
+            es_buffer_clear(list);
+            return false;
+        }
+    }
+    records->streams = (const void *)list->at;
+    records->stream_count = f->stream_count;
+    records->flags |= ESDB_LITERAL;
+    return true;
+}
 
 /* Adds the "$meta:" streams of the selected streams that begin like the pattern to an array of texts. False: that has failed. */
 static bool list_meta_streams(struct search *s, struct esdb_text pattern, struct es_pool *memory,
@@ -206,13 +231,16 @@ static void narrow_to_selected(struct search *s, struct esdb_query *records, str
 
 /* ---- the question ---- */
 
-static int check_records(struct search *s, const struct esdb_query *records, struct esdb_error *err) {
-    int rc = 0;
-    if (!s->check->only_truncations)
-        rc = es_removals_among(s->db, records, &s->streams, &s->range, check_removal, s, err);
-    if (rc == 0 && !s->check->is_archive_deleted && !s->check->only_archived)
-        rc = each_record_since(s->db, *records, s->range.since_us, check_truncation, s, err);
-    return rc;
+static int check_record(void *context, const struct esdb_event *e, struct esdb_error *err) {
+    struct search *s = context;
+    struct es_removal r;
+    if (!es_stream_filter_wants(&s->streams, fmt_name_after(e->stream_id, FMT_META_PREFIX)))
+        return 0;
+    if (!es_removal_read(e, &r))
+        return s->check->is_archive_deleted ? 0 : check_truncation(s, e, err);
+    if (s->check->only_truncations || !es_removal_concerns(&r, s->range.from_position, &s->range))
+        return 0;
+    return check_removal(s, &r, err);
 }
 
 static int search_truncations(struct search *s, struct esdb_error *err) {
@@ -220,9 +248,10 @@ static int search_truncations(struct search *s, struct esdb_error *err) {
     struct esdb_query records = tombstones_query(&s->range, &type);
     struct es_pool memory = {0};
     struct es_buffer list = {0};
-    if (s->check->is_for_append)
+    if (!narrow_to_named(s, &records, &memory, &list) && s->check->is_for_append)
         narrow_to_selected(s, &records, &memory, &list);
-    const int rc = records.stream_count > 0 ? check_records(s, &records, err) : 0;
+    const int rc =
+        records.stream_count > 0 ? each_record_since(s->db, records, s->range.since_us, check_record, s, err) : 0;
     es_buffer_release(&list);
     es_pool_release(&memory);
     return rc;

@@ -224,9 +224,7 @@ static bool allow_streams(struct walk *w, const struct esdb_query *q) {
 static struct walk begin_walk(struct http_request *r, enum esdb_action action) {
     struct walk w = {r, action, .reach = {0, UINT64_MAX, ES_COPIES_VISIBLE}};
 
-    if (sv_parameter(r, "with-archive"))
-        w.reach.which = ES_COPIES_EVER;
-    else if (sv_parameter(r, "as-of"))
+    if (sv_parameter(r, "as-of"))
         w.reach.which = ES_COPIES_IN_LOG;
     return w;
 }
@@ -241,6 +239,26 @@ bool sv_allow_link(struct http_request *r, const char *name) {
     struct walk w = begin_walk(r, ESDB_STREAM_READ);
 
     return allow_link(&w, fmt_text(name));
+}
+
+bool sv_may_read_archives(struct http_request *r) {
+    struct http_sources *s = sources_of(r);
+    const size_t count = s ? s->link_count : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct noted_link *link = &s->links[i];
+        struct es_copy_range all = {0, link->needs_every_copy ? UINT64_MAX : link->earlier_copies, ES_COPIES_EVER};
+        char room[FMT_NAME_ROOM];
+        const struct esdb_text stream = fmt_name_join(room, FMT_LINK_PREFIX, fmt_text(link->name));
+
+        if (link->is_read && all.end > 0 &&
+            es_token_check_copies(r->db, sv_token(r), stream,
+                                  all.end == UINT64_MAX ? rest_of(r, link->name, &all) : &all, NULL) != 0)
+            return false;
+    }
+    for (size_t i = 0; i < count; i++) /* for sv_check_sources() */
+        s->links[i].reach.which = ES_COPIES_EVER;
+    return true;
 }
 
 static int check_snapshot_grant(void *r, const struct esdb_query *q, struct esdb_error *err) {

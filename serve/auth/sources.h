@@ -17,6 +17,10 @@ bool sv_allow_link(struct http_request *r, const char *name);
 /* For a link that it may read: returns whether it may read snapshots of all the link's sources, without answering. */
 bool sv_may_read_link_snapshots(struct http_request *r, const char *name);
 
+/* For a request that was admitted to the log: returns whether it may also read what archives add, without answering. The sources
+ * of archived copies are not known, so it may not if it reads a link that has lost copies which its definition does not cover. */
+bool sv_may_read_archives(struct http_request *r);
+
 /* Checks that the client may read all that the subscription or projection r->names[0] selects. exists: NULL if it must. */
 bool sv_allow_selector(struct http_request *r, bool *exists);
 int sv_read_selector(esdb *db, const char *name, esdb_selector **out, struct esdb_error *err);

@@ -6,6 +6,7 @@
 
 #include "libcore/base/error.h"
 #include "libcore/base/rfc3339.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/query/one_event.h"
 #include "serve/ds/stream.h"
 #include "serve/http/bookmarks.h"
@@ -149,6 +150,20 @@ static bool is_overtaken(const struct reader *d) {
     return d->offset.version < s->start || (d->offset.version == s->deleted_before && d->offset.follows_event);
 }
 
+/* Offsets are places in the log, so a reader cannot begin in an archive. False: the answer is a problem. */
+static bool check_start(struct http_request *r) {
+    const struct ds_stream *s = &((const struct reader *)r->state)->stream;
+    const struct esdb_text name = fmt_text(s->name);
+    const struct esdb_query q = es_stream_query(&name, 0);
+
+    if (s->start == 0 || sv_parameter(r, "no-archive") ||
+        !es_read_needs_archives(r->db, &q, (struct es_read_purpose){0}))
+        return true;
+    return sv_problem(r, 409, ES_EXIT_INCOMPLETE,
+                      "%s: its first messages were archived; /streams includes them, and no-archive begins after them",
+                      r->names[0]);
+}
+
 static bool check_offset(struct http_request *r) {
     struct reader *d = r->state;
     const struct ds_stream *s = &d->stream;
@@ -157,6 +172,8 @@ static bool check_offset(struct http_request *r) {
     int rc = 0;
 
     if (!d->has_begun) {
+        if (d->from == FROM_START && !check_start(r))
+            return false;
         if (d->from != FROM_OFFSET)
             d->offset.version = d->from == FROM_START ? s->start : s->tail.version;
         d->generation = s->generation;

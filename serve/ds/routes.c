@@ -11,6 +11,7 @@ static const struct es_option read_parameters[] = {
     {0, "live", "MODE", "wait for new messages: long-poll or sse", .flags = ES_REST},
     {0, "cursor", "N", "the Stream-Cursor of the previous answer", .flags = ES_REST},
     {0, "timeout", "SECONDS", "how long a long poll waits; default 15", .flags = ES_REST},
+    {0, "no-archive", NULL, "with offset -1: begin after the archived messages", .flags = ES_REST},
     {0},
 };
 

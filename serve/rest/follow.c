@@ -261,7 +261,9 @@ static void start_sending(struct http_request *r) {
     struct follower *f = r->state;
     const struct esdb_bookmark *from = f->resumes ? &f->resumed.bookmark : NULL;
 
-    if ((!f->resumes && !sv_warn_of_removals(r, &f->query.q)) || !sv_open_cursor(r, &f->query.q, from, 0))
+    if (!f->resumes)
+        sv_warn_of_unix_times(r);
+    if (!sv_open_cursor(r, &f->query.q, from, 0))
         return;
     if (f->is_sse) {
         put_id(r);
@@ -303,6 +305,20 @@ static void begin_search(struct http_request *r, uint64_t end) {
         search_back(r);
 }
 
+/* False: the answer is a problem. */
+static bool check_start(struct http_request *r) {
+    const struct follower *f = r->state;
+    const struct es_follower_start start = {.last = f->lines,
+                                            .epoch_us = f->from.epoch_us,
+                                            .position = f->from.position,
+                                            .is_named = f->from.is_position || f->from.epoch_us > 0 ||
+                                                        sv_parameter(r, "since") || sv_parameter(r, "versions"),
+                                            .is_bounded = f->until_end,
+                                            .wants_only_log = sv_parameter(r, "no-archive")};
+
+    return sv_ok(r, es_check_follower_start(r->db, &f->query.q, start, sv_error())) && r->audience.failed == 0;
+}
+
 static void find_start(struct http_request *r) {
     struct follower *f = r->state;
     struct esdb_query *q = &f->query.q;
@@ -313,8 +329,8 @@ static void find_start(struct http_request *r) {
     if (!sv_find_end(r, &end, NULL, NULL) || !take_link(r) || (f->resumes && !check_last_id(r, end)) ||
         (f->until_end && !sv_check_streams(r, q)))
         return;
-    if (!f->resumes)
-        es_mention_removals_to_follower(r->db, q, f->from.position, f->from.epoch_us, f->lines);
+    if (!f->resumes && !check_start(r))
+        return;
     if (f->until_end && end == 0)
         q->limit = 0;
     else if (f->until_end && end <= q->to_position)

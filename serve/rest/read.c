@@ -1,5 +1,5 @@
-/* read.c: GET /streams/NAME and GET /events. The server reads ranges and simple filters itself; for the other options of
- * esdb-read, it runs that. */
+/* read.c: GET /streams/NAME and GET /events. The server reads ranges and simple filters itself; for archives and the other
+ * options of esdb-read, it runs that. */
 #include "serve/rest/read.h"
 
 #include <sys/param.h>
@@ -10,6 +10,7 @@
 #include "libcore/ops/unix_time_position.h"
 #include "libcore/options/value.h"
 #include "serve/auth/access.h"
+#include "serve/http/server.h"
 #include "serve/rest/consistency.h"
 #include "serve/rest/seen.h"
 #include "serve/rest/stream_tag.h"
@@ -60,17 +61,9 @@ bool sv_parse_range(struct http_request *r, struct esdb_query *q) {
            sv_number(r, "limit", 0, UINT64_MAX, &q->limit);
 }
 
-bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q) {
-    const char *from = sv_parameter(r, "from");
-    uint64_t position;
-    const bool has_start =
-        (from && es_parse_position(from, &position, NULL) == 0) || (sv_parameter(r, "versions") && q->from_version > 0);
-
-    es_warn_of_unix_time_position(r->db, "from", from);
+void sv_warn_of_unix_times(struct http_request *r) {
+    es_warn_of_unix_time_position(r->db, "from", sv_parameter(r, "from"));
     es_warn_of_unix_time_position(r->db, "to", sv_parameter(r, "to"));
-    if (sv_parameter(r, "seen") && es_warn_of_missing_events(r->db, q, (struct es_read_purpose){.decides = true}))
-        return true;
-    return !has_start || sv_ok(r, es_warn_if_overtaken(r->db, q, sv_error()));
 }
 
 /* ---- streams that are named ---- */
@@ -122,7 +115,7 @@ static bool describe(struct http_request *r, struct reading *g) {
         q->to_version = info.last_version;
     g->end_version = q->flags & ESDB_REVERSE ? 0 : q->to_version + 1;
     g->has_tag = true;
-    return sv_tag_stream(r, &info);
+    return sv_tag_stream(r, &info, false);
 }
 
 void sv_release_reader(struct http_request *r) {
@@ -174,25 +167,58 @@ static struct es_written_range written_range(const struct http_request *r) {
                                      .may_read_all = sv_may_all(r, ESDB_STREAM_READ)};
 }
 
+static bool needs_archives(const struct http_request *r, const struct esdb_query *q) {
+    return !sv_parameter(r, "no-archive") && es_read_needs_archives(r->db, q, (struct es_read_purpose){0});
+}
+
+/* What is left of a log is a fair answer, unless the client has said where it begins, or decides on the result. */
+static bool lacks_events(const struct http_request *r, const struct esdb_query *q) {
+    const struct es_read_purpose purpose = {.decides = sv_parameter(r, "seen")};
+    const bool needs_all =
+        sv_parameter(r, "since") || sv_parameter(r, "from") || sv_parameter(r, "versions") || purpose.decides;
+
+    return needs_all && es_check_missing_events(r->db, q, purpose, NULL) != 0;
+}
+
+/* Unpacking archives takes too much time and memory for the server's own process. */
+static void leave_to_tool(struct http_request *r) {
+    sv_release_reader(r);
+    free(r->state);
+    r->state = NULL;
+    sv_exchange(r)->release = NULL;
+    sv_read_by_tool(r);
+}
+
+/* The cursor reports only what is removed after it was opened, and the headers are made before that. */
+static bool is_still_in_log(struct http_request *r, const struct esdb_query *q, uint64_t earlier_end) {
+    uint64_t end;
+
+    if (!sv_find_end(r, &end, NULL, NULL))
+        return false;
+    return end == earlier_end || !needs_archives(r, q) || sv_unavailable(r, "events were just archived; try again");
+}
+
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
-    const bool has_range = es_query_has_range(&g->query.q);
+    const struct esdb_query *q = &g->query.q;
+    uint64_t end;
 
-    if (!sv_catch_up(r, open_cursor))
+    if (!sv_catch_up(r, open_cursor) || !sv_join_link(r, &g->query) || !sv_find_end(r, &end, NULL, NULL))
         return;
-    if (!sv_join_link(r, &g->query) || !sv_put_seen(r, &g->query.q) || (r->names[0] && !describe(r, g)))
+    if (needs_archives(r, q)) {
+        leave_to_tool(r);
         return;
-    if (!sv_warn_of_removals(r, &g->query.q))
+    }
+    if (lacks_events(r, q) || !sv_put_seen(r, q) || (r->names[0] && !describe(r, g)))
         return;
-    if (es_check_append_time(r->db, &g->query.q, written_range(r)) != 0)
+    sv_warn_of_unix_times(r);
+    if (es_check_append_time(r->db, q, written_range(r)) != 0)
         return;
     if (g->has_tag && (r->status == 304 || (r->is_head && !r->audience.is_strict))) {
         sv_stream(r); /* the length is not 0, but unknown */
         return;
     }
-    if (has_range)
-        es_mention_removals_in_range(r->db, &g->query.q, (struct es_read_purpose){0});
-    if (!sv_open_cursor(r, &g->query.q, NULL, 0))
+    if (!sv_open_cursor(r, q, NULL, 0) || !is_still_in_log(r, q, end))
         return;
     es_buffer_reserve(&r->out, FIRST_ROOM);
     read_part(r);

@@ -12,9 +12,8 @@ bool sv_parse_range(struct http_request *r, struct esdb_query *q);
 /* Checks that the streams exist that the query names without wildcards. False: the answer is a problem. */
 bool sv_check_streams(struct http_request *r, const struct esdb_query *q);
 
-/* Warns if the parameter `from` is a position after which retention has removed selected events. A position alone does not say
- * that the client has missed them. False: the answer is a problem. */
-bool sv_warn_of_removals(struct http_request *r, const struct esdb_query *q);
+/* Warns if `from` or `to` is a position that looks like a Unix time. */
+void sv_warn_of_unix_times(struct http_request *r);
 
 /* For a state that begins with a struct http_query. */
 void sv_release_reader(struct http_request *r);

@@ -3,7 +3,9 @@
 
 #include "format/system_streams.h"
 #include "libcore/index/time_search.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/options/value.h"
+#include "libcore/query/one_event.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"
@@ -52,7 +54,7 @@ static void forbid_caching(struct http_request *r) {
     sv_set_header(r, "Cache-Control", "no-store");
 }
 
-bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) {
+bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info, bool reads_archives) {
     const uint64_t numbers[] = {info->first_version, info->count};
     struct esdb_stream_info meta = {0};
     char name[FMT_NAME_ROOM];
@@ -64,7 +66,7 @@ bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info) 
     esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     is_known = set_headers(r, info->last_version, changed + 1, sv_hash(HTTP_HASH_START, numbers, sizeof numbers));
-    if (can_change(r) || r->audience.is_strict) /* a doubt shows only when the events are read */
+    if (can_change(r) || reads_archives || r->audience.is_strict) /* a doubt shows only when the events are read */
         forbid_caching(r);
     else if (is_known)
         r->status = 304;
@@ -106,6 +108,13 @@ static void read_past(struct http_request *r, uint64_t end) {
     sv_run_tool(r);
 }
 
+static bool may_read_archives(const struct http_request *r, const struct esdb_stream_info *info) {
+    const struct esdb_query q = es_stream_query(&info->stream_id, 0);
+
+    return info->first_version > 0 && !sv_parameter(r, "no-archive") &&
+           es_read_needs_archives(r->db, &q, (struct es_read_purpose){0});
+}
+
 /* What a missing or damaged stream means is left to the tool. */
 static void read_present(struct http_request *r) {
     struct esdb_stream_info info;
@@ -116,7 +125,7 @@ static void read_present(struct http_request *r) {
         sv_ok(r, rc);
         return;
     }
-    if (rc == 0 ? !sv_tag_stream(r, &info) : rc == ESDB_ENOTFOUND && !check_missing(r))
+    if (rc == 0 ? !sv_tag_stream(r, &info, may_read_archives(r, &info)) : rc == ESDB_ENOTFOUND && !check_missing(r))
         return;
     if (rc == 0 && sv_fold_small(r, &info))
         return;

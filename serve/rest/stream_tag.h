@@ -8,8 +8,9 @@
 #include "serve/http/request.h"
 
 /* On a worker: sets the headers for this description of the stream, and status 304 if the client has the answer already.
+ * Archives can expire or go away while the stream stays the same, so an answer from them is not cached.
  * False: If-Match does not hold, and the answer is a problem. */
-bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info);
+bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info, bool reads_archives);
 
 /* Runs the tool of a route that reads or folds, with these headers if it is of one stream, and with Esdb-Seen. May be used as
  * `begin`. */

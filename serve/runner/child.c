@@ -68,9 +68,14 @@ static bool may_read_snapshots(struct http_request *r, const char *stream) {
     return link ? sv_may_read_link_snapshots(r, link) : sv_may_named(r, ESDB_SNAPSHOT_READ);
 }
 
-/* Keeps a tool from showing more than was checked: a fold from snapshots that the client may not read, and esdb-sub from events
- * that were parked since; and from appending after a revocation. These variables come first, because of two with the same name the
- * tool sees the first. False: the answer is a problem. */
+/* Only the tool decides whether it does, so the check and the read cannot disagree. */
+static bool can_open_archives(const struct http_request *r, const struct http_child *c) {
+    return (fmt_text_is(c->tool, "esdb-read") || fmt_text_is(c->tool, "esdb-fold")) && !sv_parameter(r, "no-archive");
+}
+
+/* Keeps a tool from showing more than was checked: from archives and snapshots that the client may not read, and esdb-sub from
+ * events that were parked since; and from appending after a revocation. These variables come first, because of two with the same
+ * name the tool sees the first. False: the answer is a problem. */
 static bool restrict_tool(struct http_request *r, struct http_child *c) {
     struct es_buffer all = {.failed = c->variables.failed};
 
@@ -86,6 +91,8 @@ static bool restrict_tool(struct http_request *r, struct http_child *c) {
         sv_add_variable(&all, "reads_all", "1");
     if (fmt_text_is(c->tool, "esdb-fold") && !may_read_snapshots(r, c->stream))
         sv_add_variable(&all, "NO_SNAPSHOTS", "1");
+    if (can_open_archives(r, c) && !sv_may_read_archives(r))
+        sv_add_variable(&all, "NO_ARCHIVES", "1");
     if (fmt_text_is(c->tool, "esdb-sub")) {
         es_buffer_printf(&all, RUN_VARIABLE_PREFIX "PARKED_END=%" PRIu64 "%c", r->parked_end, '\0');
         sv_unwatch_subscription(r); /* it shows no other events */

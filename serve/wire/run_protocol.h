@@ -36,6 +36,7 @@ enum sv_run_request {
  *   FAILED       those of them that were failures
  *   INPUT_SIZE   set by the server: the bytes of standard input. If fewer come, the server has died
  *   NO_SNAPSHOTS set by the server: a fold must not start from snapshots
+ *   NO_ARCHIVES  set by the server: a read or fold that needs archives is denied
  *   PARKED_END   set by the server: esdb-sub shows the events that were parked when the store ended at this position
  *   ROUTE        set by the server: the output is the answer of a route, unless the exit status is not 0
  *   VERSION      set by the server: of the only stream, as in the ETag; later events are left out. -1: it did not exist

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "format/system_streams.h"
 #include "libcore/archive/cursor/archive_merge.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
@@ -134,6 +135,7 @@ int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_
                               esdb_archive_cursor **out, struct esdb_error *err) {
     struct esdb_query shown = *q;
     shown.flags |= ESDB_AS_SHOWN | (stored->flags & ES_REPORTS_SELECT);
+    shown.flags &= ~(unsigned)ESDB_WITH_ERASURES; /* the notices are in the log */
     int rc = open_cursor(a, &shown, true, out, err);
     if (rc != 0)
         return rc;
@@ -240,6 +242,8 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
         rc = c->stored ? next_merged(c, out, err) : next_archived(c, out, err);
         if (rc == ESDB_PAUSED && c->q.step_max == 0)
             rc = 0;
+        else if (rc == 0 && c->stored && c->stored->flags & ESDB_WITH_ERASURES && fmt_is_system(out->event_type))
+            gone = false; /* a notice names the event that is gone */
         else if (rc == 0)
             rc = es_erasure_watch_ask(&c->erasures, out, &gone, err);
     }
