@@ -80,7 +80,7 @@ static const struct cmd_tool tool = {
         "STREAM/FROM-TO.archive, with special characters encoded as %XX.\n"
         "list prints key, stream_id, from and to. STREAM may be a pattern. verify checks the given archives, or all.\n"
         "Without KEYs, it also names archives that are missing; delete --lost records them as lost.\n"
-        "read prints events like esdb-read; esdb-read --with-archive merges them with those in the store.\n"
+        "read prints events like esdb-read; esdb-read merges them with those in the store.\n"
         "restore appends the events with their original versions. The stream must end just before them, or not\n"
         "exist; otherwise exit 3. exists only sets the exit status.\n"
         "relocate moves no file. After you have moved the archives, it verifies NEW and changes the policies.\n"

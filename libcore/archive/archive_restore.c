@@ -558,7 +558,7 @@ int esdb_archive_restore(esdb_archive *a, const char *key, esdb *to, struct esdb
         rc = es_scratch_flush(&r.lines, err);
     if (rc == 0 && fmt_is_link_stream(ES_ARCHIVE_STREAM(&r.m)))
         rc = es_fail_stream(err, ESDB_EUSAGE, ES_ARCHIVE_STREAM(&r.m),
-                            "the copies of a link cannot be restored; read them with --with-archive");
+                            "the copies of a link cannot be restored; esdb-read prints them");
     r.stream = stream_id.len > 0 ? stream_id : ES_ARCHIVE_STREAM(&r.m);
     if (rc == 0)
         rc = check_target(to, r.stream, err);

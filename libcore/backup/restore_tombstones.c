@@ -39,7 +39,7 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     if (rc == 0)
         es_warn_of_stranded_by_restore(t->from, t->to, r->x->end.position);
     if (rc == 0 && t->has_archived)
-        es_notice("some events of that time were archived later; read them with --with-archive");
+        es_notice("some events of that time were archived later, so reading them needs their archives");
     if (rc == 0 && t->has_archived && t->last_epoch_us > r->x->how->o.until_us &&
         (t->until_us == UINT64_MAX || archives->has_outside))
         es_warn(ES_WARN_INCOMPLETE_BACKUP,

@@ -308,7 +308,7 @@ static void explain_salvage(struct rd_members *m, uint64_t shared) {
     rd_say(m->host,
            "before writers resume, get back what is intact in each store of a lost node, even if it is damaged or was "
            "set aside as STORE.damaged-TIME: esdb-backup restore --salvage OLD RESCUED; esdb-read -S RESCUED --all "
-           "--with-archive --from %llu | esdb-append -S %s -q --idempotent --batch 1",
+           "--from %llu | esdb-append -S %s -q --idempotent --batch 1",
            (unsigned long long)shared, ES_SHELL_WORD(m->host->store));
 }
 
