@@ -22,6 +22,7 @@
 #include "libcore/fold/keep_state.h"
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
+#include "libcore/snapshot/identity.h"
 
 struct es_needed_versions;
 struct es_predicate;
@@ -230,23 +231,19 @@ void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]);
 
 /* For es_snapshot_find(): the fold can continue from the snapshot; it can, and the snapshot is no program's; it could without its
  * initial state and upcasting; the snapshot was made with an initial state. */
-bool es_fold_fits(void *fold, struct esdb_text metadata);
-bool es_fold_is_own(void *fold, struct esdb_text metadata);
-bool es_fold_fits_plain(void *fold, struct esdb_text metadata);
-bool es_fold_had_init(void *unused, struct esdb_text metadata);
+bool es_fold_fits(void *fold, const struct es_snapshot_identity *id);
+bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id);
+bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id);
+bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id);
 
 /* Returns whether a program has saved the snapshot, or one from which its state was folded, without saying how it was computed. */
-bool es_fold_is_from_program(struct esdb_text metadata);
-
-/* Returns whether a snapshot says neither that a fold has saved it nor that it is an aggregate's. It then replaces the earlier ones
- * of its version, which is how users remove data from a state. */
-bool es_fold_is_anonymous(struct esdb_text metadata);
+bool es_fold_is_from_program(const struct es_snapshot_identity *id);
 
 /* Returns whether a snapshot says that its fold has taken over from the kind of this one. */
-bool es_fold_is_replaced_by(const esdb_fold *f, struct esdb_text metadata);
+bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id);
 
 /* Note what goes into a state: a snapshot that fits or is taken over, and then the type of each event. 0 or -ENOMEM. */
-int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata);
+int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, const struct es_snapshot_identity *id);
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type);
 
 /* Writes the metadata for a snapshot of the state. 0 or -ENOMEM. */

@@ -17,9 +17,6 @@
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/snapshot/snapshot_schemas.h"
 
-#define INIT " init "
-#define SKIPS " skip-invalid"
-#define FROM_PROGRAM "from_program"
 #define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ES_SNAPSHOT_ALL_TYPES ends a longer one */
 
 /* ---- signatures ---- */
@@ -34,9 +31,9 @@ static struct esdb_text sign(const esdb_fold *f, struct esdb_text init, bool upc
     else
         snprintf(kind, sizeof kind, "%.5s %016" PRIx64, names[f->kind], fmt_checksum(f->program.at, f->program.len));
     if (init.at)
-        snprintf(start, sizeof start, INIT "%016" PRIx64, fmt_checksum(init.at, init.len));
-    snprintf(out, ES_FOLD_SIGNATURE_ROOM, "%s%s%s%s", kind, start, upcasts ? " upcast" : "",
-             f->flags & ESDB_FOLD_SKIP_INVALID ? SKIPS : "");
+        snprintf(start, sizeof start, ES_SIGNATURE_INIT "%016" PRIx64, fmt_checksum(init.at, init.len));
+    snprintf(out, ES_FOLD_SIGNATURE_ROOM, "%s%s%s%s", kind, start, upcasts ? ES_SIGNATURE_UPCAST : "",
+             f->flags & ESDB_FOLD_SKIP_INVALID ? ES_SIGNATURE_SKIPS : "");
     return fmt_text(out);
 }
 
@@ -56,8 +53,8 @@ void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]) 
 static bool serves(struct esdb_text recorded, struct esdb_text own) {
     if (fmt_json_string_equal(recorded, own))
         return true;
-    return fmt_text_ends(own, SKIPS) &&
-           fmt_json_string_equal(recorded, (struct esdb_text){own.at, own.len - FMT_LEN(SKIPS)});
+    return fmt_text_ends(own, ES_SIGNATURE_SKIPS) &&
+           fmt_json_string_equal(recorded, (struct esdb_text){own.at, own.len - FMT_LEN(ES_SIGNATURE_SKIPS)});
 }
 
 bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded) {
@@ -86,12 +83,11 @@ static int renew_schemas(const esdb_fold *f, struct es_fold_state *s, struct esd
     return es_buffer_check(s->schemas);
 }
 
-int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, struct esdb_text metadata) {
-    const struct esdb_text schemas = fmt_json_get(metadata, "schemas");
-    s->is_from_program = es_fold_is_from_program(metadata);
+int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, const struct es_snapshot_identity *id) {
+    s->is_from_program = es_fold_is_from_program(id);
     if (!records_schemas(f))
         return 0;
-    return s->is_taken_over ? renew_schemas(f, s, schemas) : begin_schemas(s, schemas);
+    return s->is_taken_over ? renew_schemas(f, s, id->schemas) : begin_schemas(s, id->schemas);
 }
 
 int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_text type) {
@@ -122,48 +118,40 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
     if (s->is_taken_over && !fmt_text_equal(f->former_kind, kind)) /* other schemas do not make another kind */
         es_object_add_text(metadata, FMT_TEXT("replaces"), f->former_kind);
     if (s->is_from_program)
-        es_object_add_json(metadata, FMT_TEXT(FROM_PROGRAM), FMT_TEXT("true"));
+        es_object_add_json(metadata, FMT_TEXT("from_program"), FMT_TEXT("true"));
     if (s->schemas)
         es_object_add_json(metadata, FMT_TEXT("schemas"), es_buffer_text(s->schemas));
     return es_buffer_check(metadata);
 }
 
-bool es_fold_fits_plain(void *fold, struct esdb_text metadata) {
-    struct esdb_text recorded = fmt_json_get(metadata, "fold");
-    return !recorded.at || es_fold_accepts(fold, recorded);
+bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id) {
+    return id->saver != ES_SAVER_FOLD || es_fold_accepts(fold, id->fold);
 }
 
-bool es_fold_fits(void *fold, struct esdb_text metadata) {
+bool es_fold_fits(void *fold, const struct es_snapshot_identity *id) {
     const esdb_fold *f = fold;
     char room[ES_FOLD_SIGNATURE_ROOM];
     if (!f->init.at && !f->schemas)
-        return es_fold_fits_plain(fold, metadata);
-    struct esdb_text recorded = fmt_json_get(metadata, "fold");
-    if (!recorded.at || !serves(recorded, sign(f, f->init, f->schemas != NULL, room)))
+        return es_fold_fits_plain(fold, id);
+    if (id->saver != ES_SAVER_FOLD || !serves(id->fold, sign(f, f->init, f->schemas != NULL, room)))
         return false;
-    return !f->schemas || es_snapshot_schemas_are_unchanged(f->schemas, fmt_json_get(metadata, "schemas"));
+    return !f->schemas || es_snapshot_schemas_are_unchanged(f->schemas, id->schemas);
 }
 
-bool es_fold_is_own(void *fold, struct esdb_text metadata) {
-    return !es_snapshot_is_programs(NULL, metadata) && es_fold_fits(fold, metadata);
+bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
+    return id->saver == ES_SAVER_FOLD && es_fold_fits(fold, id);
 }
 
-bool es_fold_is_anonymous(struct esdb_text metadata) {
-    return es_snapshot_is_programs(NULL, metadata) && !fmt_json_get(metadata, ES_SNAPSHOT_AGGREGATE).at;
-}
-
-bool es_fold_is_replaced_by(const esdb_fold *f, struct esdb_text metadata) {
+bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id) {
     char room[ES_FOLD_SIGNATURE_ROOM];
-    const struct esdb_text replaced = fmt_json_get(metadata, "replaces");
-    return replaced.at && fmt_json_string_equal(replaced, sign(f, f->init, f->schemas != NULL, room));
+    return id->replaces.at && fmt_json_string_equal(id->replaces, sign(f, f->init, f->schemas != NULL, room));
 }
 
-bool es_fold_had_init(void *unused, struct esdb_text metadata) {
-    struct esdb_text recorded = fmt_json_get(metadata, "fold");
+bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id) {
     (void)unused;
-    return recorded.at && fmt_text_find(recorded, FMT_TEXT(INIT));
+    return id->has_init;
 }
 
-bool es_fold_is_from_program(struct esdb_text metadata) {
-    return !fmt_json_get(metadata, "fold").at || fmt_json_get(metadata, FROM_PROGRAM).at;
+bool es_fold_is_from_program(const struct es_snapshot_identity *id) {
+    return id->saver != ES_SAVER_FOLD || id->is_from_program;
 }

@@ -8,6 +8,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
+#include "libcore/snapshot/choose.h"
 #include "libcore/snapshot/snapshot.h"
 
 struct search {
@@ -28,8 +29,8 @@ int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint
 }
 
 /* Replaces *s, which may be empty, by the snapshot of this version that was saved last among those that `accept` approves. */
-static int choose(const struct search *search, uint64_t version, bool (*accept)(void *fold, struct esdb_text metadata),
-                  struct esdb_snapshot *s, struct esdb_error *err) {
+static int choose(const struct search *search, uint64_t version, es_snapshot_filter_fn *accept, struct esdb_snapshot *s,
+                  struct esdb_error *err) {
     const struct esdb_snapshot_query one = {
         .min_version = version, .max_version = version, .as_of = search->wanted.as_of};
     struct esdb_snapshot found;
@@ -43,31 +44,35 @@ static int choose(const struct search *search, uint64_t version, bool (*accept)(
 
 /* ---- the fold's own ---- */
 
-static bool is_own_or_replacement(void *fold, struct esdb_text metadata) {
-    return es_fold_is_own(fold, metadata) || es_fold_is_anonymous(metadata);
+static bool is_concerned(void *context, const struct es_snapshot_identity *id) {
+    struct search *search = context;
+    search->is_replaced |= es_fold_is_replaced_by(search->fold, id);
+    return es_fold_fits(search->fold, id);
 }
 
-/* *s is a program's, and stays if the fold has none of its own. */
-static int prefer_own(const struct search *search, struct esdb_snapshot *s, struct esdb_error *err) {
-    struct esdb_snapshot_query wanted = search->wanted;
-    struct esdb_snapshot own;
-    wanted.no_state = true;
-    int rc = es_snapshot_find(search->db, search->stream, &wanted, es_fold_is_own, search->fold, &own, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    rc = es_fold_check_no_gap(search->db, search->stream, own.version + 1, s->version, err);
-    if (rc == 0)
-        rc = choose(search, own.version, is_own_or_replacement, s, err);
-    esdb_snapshot_release(&own);
-    return rc == ESDB_END || rc == ESDB_ENOTFOUND ? 0 : rc;
+static bool is_own(void *context, const struct es_snapshot_identity *id) {
+    const struct search *search = context;
+    return es_fold_is_own(search->fold, id);
+}
+
+static int has_events(void *context, uint64_t first, uint64_t last, struct esdb_error *err) {
+    const struct search *search = context;
+    const int rc = es_fold_check_no_gap(search->db, search->stream, first, last, err);
+    return rc < 0 ? rc : rc != ESDB_END;
+}
+
+/* Leaves *s empty if no snapshot fits. */
+static int find_fitting(struct search *search, struct esdb_snapshot *s, struct esdb_error *err) {
+    const struct es_snapshot_reader reader = {
+        .context = search, .is_concerned = is_concerned, .is_own = is_own, .has_events = has_events};
+    return es_snapshot_choose(search->db, search->stream, &search->wanted, &reader, s, err);
 }
 
 /* ---- that of a former fold ---- */
 
-static bool is_former_or_replacement(void *fold, struct esdb_text metadata) {
+static bool is_former_or_replacement(void *fold, const struct es_snapshot_identity *id) {
     const esdb_fold *f = fold;
-    const struct esdb_text kind = fmt_json_get(metadata, "fold");
-    return kind.at ? fmt_json_string_equal(kind, f->former_kind) : es_fold_is_anonymous(metadata);
+    return id->saver == ES_SAVER_FOLD ? fmt_json_string_equal(id->fold, f->former_kind) : id->saver == ES_SAVER_UNNAMED;
 }
 
 /* Finds the oldest, so that a mended program folds again as many events as it can. ESDB_ENOTFOUND: there is none. */
@@ -113,6 +118,7 @@ static int begin_with(const struct search *search, const struct esdb_snapshot *s
                       struct esdb_error *err) {
     esdb_fold *f = search->fold;
     const struct esdb_text stream = search->stream;
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
     struct es_tagged_why why;
     if (!s->json)
         return refuse(stream, s->version, "it is not JSON", err);
@@ -122,28 +128,13 @@ static int begin_with(const struct search *search, const struct esdb_snapshot *s
     struct es_fold_state *state = &f->state[n];
     int rc = is_former ? take_over(f, state, s->state, &why) : es_fold_begin_with(f, state, s->state, &why);
     if (rc == 0)
-        rc = es_fold_note_snapshot(f, state, s->metadata);
+        rc = es_fold_note_snapshot(f, state, &id);
     if (rc < 0)
         return rc == ESDB_EINVALID ? refuse(stream, s->version, why.text, err) : es_fail(err, rc, "fold");
     state->version = state->snapshot_version = (int64_t)s->version;
     state->begin = s->version + 1;
     state->was_replaced = search->is_replaced;
     return 0;
-}
-
-/* Is asked about the last saved snapshot first. */
-static bool fits(void *context, struct esdb_text metadata) {
-    struct search *search = context;
-    search->is_replaced |= es_fold_is_replaced_by(search->fold, metadata);
-    return es_fold_fits(search->fold, metadata);
-}
-
-/* Leaves *s empty if no snapshot fits. */
-static int find_fitting(struct search *search, struct esdb_snapshot *s, struct esdb_error *err) {
-    const int rc = es_snapshot_find(search->db, search->stream, &search->wanted, fits, search, s, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    return es_snapshot_is_programs(NULL, s->metadata) ? prefer_own(search, s, err) : 0;
 }
 
 int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
@@ -159,7 +150,8 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
     if (tombstones.truncated_before > 0) /* an older one would leave a gap */
         search.wanted.min_version = tombstones.truncated_before - 1;
     rc = find_fitting(&search, &s, err);
-    const bool is_doubtful = !s.memory || es_fold_is_from_program(s.metadata);
+    const struct es_snapshot_identity id = es_snapshot_identify(s.metadata);
+    const bool is_doubtful = !s.memory || es_fold_is_from_program(&id);
     if (rc == 0 && is_doubtful && lacks_events && f->former_kind.at) {
         rc = find_former(&search, &s, err);
         is_former = rc == 0;

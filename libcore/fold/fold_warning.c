@@ -89,12 +89,13 @@ int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const 
                          uint64_t removed_before, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
     char room[ES_FOLD_SIGNATURE_ROOM], pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[170];
-    if (!es_fold_is_from_program(s->metadata))
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
+    if (!es_fold_is_from_program(&id))
         return 0;
     es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
                    "the fold starts from the snapshot of version %" PRIu64
                    ", which %sa program saved, and which may hold a different kind of state",
-                   s->version, fmt_json_get(s->metadata, "fold").at ? "goes back to one that " : "");
+                   s->version, id.is_from_program ? "goes back to one that " : "");
     snprintf(pair, sizeof pair, "fold=%s", es_fold_signature(f, room).at);
     snprintf(
         advice, sizeof advice,
@@ -103,13 +104,13 @@ int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const 
     return warn_of_beginning(f, db, q, removed_before, ES_WARN_SAVED_STATE, &what, advice, err);
 }
 
-static bool is_own_takeover(void *fold, struct esdb_text metadata) {
-    return fmt_json_get(metadata, "replaces").at && es_fold_is_own(fold, metadata);
+static bool is_own_takeover(void *fold, const struct es_snapshot_identity *id) {
+    return id->replaces.at && es_fold_is_own(fold, id);
 }
 
 static void warn_of_takeover(esdb_fold *f, struct esdb_text stream, struct esdb_text metadata) {
-    const struct esdb_text own = fmt_json_body(fmt_json_get(metadata, "fold"));
-    const struct esdb_text replaced = fmt_json_get(metadata, "replaces");
+    const struct es_snapshot_identity id = es_snapshot_identify(metadata);
+    const struct esdb_text own = fmt_json_body(id.fold), replaced = id.replaces;
     struct esdb_error what = {0};
     char pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[ADVICE_ROOM];
     if (fmt_json_string_equal(replaced, f->former_kind))

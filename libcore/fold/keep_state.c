@@ -29,7 +29,7 @@ struct es_former_kind *es_former_kind_find(const struct es_buffer *kinds, struct
 /* Snapshots come newest first. A user corrects a state by saving another under its version, with or without naming the fold.
  * A fold that upcasts also saves a version again, after its schemas have changed. is_replaced: by one that names no fold. */
 static void add_older(struct es_former_kind *kind, const struct fmt_snapshot *s, bool is_replaced) {
-    if (is_replaced || (s->version == kind->first_version && !fmt_json_get(s->metadata, "schemas").at))
+    if (is_replaced || (s->version == kind->first_version && !es_snapshot_identify(s->metadata).schemas.at))
         kind->is_corrected = true;
     if (kind->is_corrected)
         return;
@@ -39,7 +39,7 @@ static void add_older(struct es_former_kind *kind, const struct fmt_snapshot *s,
 
 static int note_kind(struct es_buffer *kinds, struct esdb_text stream, const struct fmt_snapshot *s, uint64_t saved_us,
                      bool is_replaced) {
-    const struct esdb_text json = fmt_json_get(s->metadata, "fold");
+    const struct esdb_text json = es_snapshot_identify(s->metadata).fold;
     struct es_former_kind found = {
         .first_version = s->version, .last_version = s->version, .saved_us = saved_us, .is_corrected = is_replaced};
     const size_t len = fmt_text_begins(json, "\"") ? fmt_json_decode(json, found.name, sizeof found.name) : 0;
@@ -64,7 +64,7 @@ int es_former_kinds_list(esdb *db, struct esdb_text stream, const struct esdb_sn
     while (rc == 0 && (rc = es_snapshot_walk_next(&w, &e, &s, err)) == 0) {
         if (s.version < wanted->min_version || s.version > wanted->max_version)
             continue;
-        if (es_fold_is_anonymous(s.metadata))
+        if (es_snapshot_identify(s.metadata).saver == ES_SAVER_UNNAMED)
             replaced_version = s.version;
         else if (note_kind(kinds, stream, &s, e.epoch_us, s.version == replaced_version) < 0)
             rc = es_fail(err, -ENOMEM, "snapshots");

@@ -8,11 +8,11 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
-#include "format/text/json_path.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
+#include "libcore/snapshot/choose.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/snapshot/snapshot_schemas.h"
 
@@ -154,16 +154,22 @@ static int read_events(struct loading *l, uint64_t end, struct esdb_error *err) 
 /* ---- one attempt ---- */
 
 /* Returns 1 if the snapshot fits, 0, or an error. */
-static int check_snapshot(const struct loading *l, const struct esdb_snapshot *s, struct esdb_error *err) {
-    return es_aggregate_snapshot_fits(l->request->db, s, l->request->flags & ESDB_AGGREGATE_UPCAST, err);
+static int check_snapshot(void *loading, const struct esdb_snapshot *s, struct esdb_error *err) {
+    struct loading *l = loading;
+    const int rc = es_aggregate_snapshot_fits(l->request->db, s, l->request->flags & ESDB_AGGREGATE_UPCAST, err);
+    if (rc == 0)
+        l->unfit_before = MAX(l->unfit_before, s->version + 1);
+    return rc;
 }
 
-static bool is_of_aggregate(void *unused, struct esdb_text metadata) {
-    return es_snapshot_is_programs(unused, metadata) && fmt_json_get(metadata, ES_SNAPSHOT_AGGREGATE).at;
+static bool is_of_aggregate(void *unused, const struct es_snapshot_identity *id) {
+    (void)unused;
+    return id->saver == ES_SAVER_AGGREGATE;
 }
 
 /* Returns 1 if no event that the load needs is missing from the versions first .. last, 0, or an error. */
-static int has_events(const struct loading *l, uint64_t first, uint64_t last, struct esdb_error *err) {
+static int has_events(void *loading, uint64_t first, uint64_t last, struct esdb_error *err) {
+    const struct loading *l = loading;
     const struct request *r = l->request;
     struct esdb_query q = es_stream_query(&r->stream, 0);
     struct esdb_text ranges = es_buffer_text(&l->erased);
@@ -179,51 +185,14 @@ static int has_events(const struct loading *l, uint64_t first, uint64_t last, st
     return rc == 0 || rc == ESDB_EINCOMPLETE ? rc == 0 : es_pass_on(err, rc, &why);
 }
 
-/* The state of another program may have another form, so its snapshot gives way to an earlier one of an aggregate if the events
- * between them are there. A snapshot of the same version still replaces that one, which is how users remove data from a state. */
-static int prefer_own_snapshot(struct loading *l, struct esdb_error *err) {
-    const struct request *r = l->request;
-    struct esdb_snapshot_query q = {.max_version = l->snapshot.version, .as_of = UINT64_MAX, .no_state = true};
-    struct esdb_snapshot own;
-    int rc = es_snapshot_find(r->db, r->stream, &q, is_of_aggregate, NULL, &own, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    q = (struct esdb_snapshot_query){.min_version = own.version, .max_version = own.version, .as_of = UINT64_MAX};
-    esdb_snapshot_release(&own);
-    rc = q.max_version < l->snapshot.version ? has_events(l, q.max_version + 1, l->snapshot.version, err) : 0;
-    if (rc != 1)
-        return rc;
-    rc = es_snapshot_find(r->db, r->stream, &q, es_snapshot_is_programs, NULL, &own, err);
-    if (rc == 0)
-        rc = check_snapshot(l, &own, err);
-    esdb_snapshot_release(rc == 1 ? &l->snapshot : &own);
-    if (rc == 1)
-        l->snapshot = own;
-    return rc == 1 || rc == ESDB_ENOTFOUND ? 0 : rc;
-}
-
-static int find_latest_snapshot(struct loading *l, struct esdb_error *err) {
-    const struct request *r = l->request;
-    struct esdb_snapshot_query q = {.max_version = UINT64_MAX, .as_of = UINT64_MAX};
-    while (true) {
-        int rc = es_snapshot_find(r->db, r->stream, &q, es_snapshot_is_programs, NULL, &l->snapshot, err);
-        if (rc == 0)
-            rc = check_snapshot(l, &l->snapshot, err);
-        if (rc != 0)
-            return rc == 1 || rc == ESDB_ENOTFOUND ? 0 : rc;
-        const uint64_t version = l->snapshot.version;
-        esdb_snapshot_release(&l->snapshot);
-        l->unfit_before = MAX(l->unfit_before, version + 1);
-        if (version == 0)
-            return 0;
-        q.max_version = version - 1;
-    }
-}
-
 static int load_snapshot(struct loading *l, struct esdb_error *err) {
-    int rc = find_latest_snapshot(l, err);
-    if (rc == 0 && l->snapshot.memory && !is_of_aggregate(NULL, l->snapshot.metadata))
-        rc = prefer_own_snapshot(l, err);
+    const struct esdb_snapshot_query all = {.max_version = UINT64_MAX, .as_of = UINT64_MAX};
+    const struct es_snapshot_reader reader = {.context = l,
+                                              .is_concerned = es_snapshot_is_programs,
+                                              .is_own = is_of_aggregate,
+                                              .fits = check_snapshot,
+                                              .has_events = has_events};
+    const int rc = es_snapshot_choose(l->request->db, l->request->stream, &all, &reader, &l->snapshot, err);
     l->next = l->snapshot.memory ? l->snapshot.version + 1 : l->tombstones.deleted_before;
     return rc;
 }

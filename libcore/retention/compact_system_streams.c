@@ -259,7 +259,7 @@ void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_
     for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
         if (is_corrected(kind, e->version))
             warn_of_other_states(s, stream, kind);
-        const bool is_choosy = fmt_text_find(kind->fold, FMT_TEXT(" init ")) || es_snapshot_kind_upcasts(kind->fold);
+        const bool is_choosy = kind->fold.len > 0 && (kind->has_init || kind->upcasts);
         if (is_choosy && !kind->is_replaced && kind->fitting.record == e->version &&
             es_snapshot_is_followed(&s->kinds, kind->fitting))
             es_warn_once(

@@ -3,9 +3,8 @@
 
 #include <errno.h>
 
-#include "format/text/json_path.h"
+#include "format/text/compare.h"
 #include "libcore/base/each.h"
-#include "libcore/base/number.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/snapshot/snapshot_schemas.h"
 
@@ -32,33 +31,29 @@ static struct es_snapshot_place correction_of(const struct es_snapshot_kinds *k,
 }
 
 /* Returns 1 if the reader that saved the snapshot would accept it with the schemas as they are, 0, or an error. */
-static int fits_schemas(struct es_snapshot_kinds *k, const struct es_snapshot_kind *kind, const struct esdb_snapshot *s,
-                        struct esdb_error *err) {
-    const struct esdb_text checksums = fmt_json_get(s->metadata, "schemas");
-    uint64_t upcast_at;
-    const bool upcasts = kind->is_aggregate
-                             ? es_json_number(fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE), "upcast_at", &upcast_at)
-                             : es_snapshot_kind_upcasts(kind->fold);
-    if (!upcasts)
+static int fits_schemas(struct es_snapshot_kinds *k, const struct es_snapshot_identity *id,
+                        const struct esdb_snapshot *s, struct esdb_error *err) {
+    if (!id->upcasts)
         return 1;
     const int rc = k->schemas ? 0 : esdb_schemas_open(k->db, k->as_of, &k->schemas, err);
     if (rc < 0)
         return rc;
-    if (kind->is_aggregate)
+    if (id->saver == ES_SAVER_AGGREGATE)
         return es_aggregate_snapshot_fits_schemas(k->db, s, k->schemas, err);
-    return es_snapshot_schemas_are_unchanged(k->schemas, checksums);
+    return es_snapshot_schemas_are_unchanged(k->schemas, id->schemas);
 }
 
 static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e, const struct fmt_snapshot *s,
                         struct esdb_error *err) {
     const struct es_snapshot_place place = {s->version + 1, e->version, e->position};
-    const struct esdb_text fold = fmt_json_get(s->metadata, "fold"), replaced = fmt_json_get(s->metadata, "replaces");
-    const struct es_snapshot_kind own = {.fold = fold.at ? fold : FMT_TEXT(""),
-                                         .is_aggregate =
-                                             !fold.at && fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE).at};
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
+    const struct es_snapshot_kind own = {.fold = id.fold.at ? id.fold : FMT_TEXT(""),
+                                         .is_aggregate = id.saver == ES_SAVER_AGGREGATE,
+                                         .has_init = id.has_init,
+                                         .upcasts = id.upcasts};
     int rc = add_kind(k, own);
-    if (rc == 0 && fold.at && replaced.at)
-        rc = add_kind(k, (struct es_snapshot_kind){.fold = replaced, .is_replaced = true});
+    if (rc == 0 && id.replaces.at)
+        rc = add_kind(k, (struct es_snapshot_kind){.fold = id.replaces, .is_replaced = true});
     if (rc < 0)
         return es_fail(err, rc, "snapshots");
 
@@ -70,12 +65,12 @@ static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e,
     } else if (place.end == kind->latest.end && kind->overwritten.end == 0) {
         kind->overwritten = place;
     }
-    if (!fold.at && !own.is_aggregate && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
+    if (id.saver == ES_SAVER_UNNAMED && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
         return es_fail(err, -ENOMEM, "snapshots");
     /* A load of an aggregate looks only at the last snapshot that was saved for a version. */
     const bool is_shadowed = kind->is_aggregate && place.end == kind->latest.end && place.record != kind->latest.record;
     if (place.end > kind->fitting.end && !is_shadowed)
-        rc = fits_schemas(k, kind, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
+        rc = fits_schemas(k, &id, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
     if (rc == 1)
         kind->fitting = place;
     return rc < 0 ? rc : 0;

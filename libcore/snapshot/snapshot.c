@@ -9,7 +9,6 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
-#include "format/text/json_path.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/hidden.h"
@@ -184,16 +183,17 @@ static int decompress(const struct es_snapshot_walk *w, struct esdb_snapshot *s,
     return 0;
 }
 
-static int find(struct es_snapshot_walk *w, const struct esdb_snapshot_query *q,
-                bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *best,
-                bool *zstd, struct esdb_error *err) {
+static int find(struct es_snapshot_walk *w, const struct esdb_snapshot_query *q, es_snapshot_filter_fn *accept,
+                void *context, struct esdb_snapshot *best, bool *zstd, struct esdb_error *err) {
     struct esdb_event e;
     struct fmt_snapshot s;
     int rc;
     while ((rc = es_snapshot_walk_next(w, &e, &s, err)) == 0) {
         struct esdb_snapshot found;
-        if (s.version < q->min_version || s.version > q->max_version || (best->memory && s.version <= best->version) ||
-            (accept && !accept(context, s.metadata)))
+        if (s.version < q->min_version || s.version > q->max_version || (best->memory && s.version <= best->version))
+            continue;
+        const struct es_snapshot_identity id = es_snapshot_identify(s.metadata);
+        if (accept && !accept(context, &id))
             continue;
         if (keep(&e, &s, !q->no_state, &found) < 0)
             return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
@@ -207,8 +207,7 @@ static int find(struct es_snapshot_walk *w, const struct esdb_snapshot_query *q,
 }
 
 int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *q,
-                     bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *out,
-                     struct esdb_error *err) {
+                     es_snapshot_filter_fn *accept, void *context, struct esdb_snapshot *out, struct esdb_error *err) {
     struct es_snapshot_walk w;
     struct esdb_snapshot best = {0};
     bool zstd = false;
@@ -230,17 +229,12 @@ int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapsh
     return rc;
 }
 
-bool es_snapshot_is_programs(void *unused, struct esdb_text metadata) {
-    (void)unused;
-    return !fmt_json_get(metadata, "fold").at;
-}
-
 int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_version, uint64_t as_of,
                                struct esdb_snapshot *out, struct esdb_error *err) {
     const struct esdb_snapshot_query q = {
         .min_version = min_version, .max_version = UINT64_MAX, .as_of = as_of, .no_state = true};
     const int rc = es_snapshot_find(db, stream, &q, es_snapshot_is_programs, NULL, out, err);
-    if (rc < 0 || fmt_json_get(out->metadata, ES_SNAPSHOT_AGGREGATE).at)
+    if (rc < 0 || es_snapshot_identify(out->metadata).saver == ES_SAVER_AGGREGATE)
         return rc;
     esdb_snapshot_release(out);
     return ESDB_ENOTFOUND;

@@ -5,6 +5,7 @@
 #include "format/snapshot_record.h"
 #include "libcore/base/buffer.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/snapshot/identity.h"
 
 /* fmt_snapshot_decode() for an event from a cursor. */
 bool es_snapshot_decode(const struct esdb_event *e, struct fmt_snapshot *out);
@@ -41,15 +42,7 @@ int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, stru
 
 /* Like esdb_snapshot_load(), but only considers snapshots that `accept` (NULL: all) approves. */
 int es_snapshot_find(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *q,
-                     bool (*accept)(void *context, struct esdb_text metadata), void *context, struct esdb_snapshot *out,
-                     struct esdb_error *err);
-
-/* For es_snapshot_find(): no fold has saved the snapshot. A fold's state has a form of its own, from which a program could not
- * continue. */
-bool es_snapshot_is_programs(void *unused, struct esdb_text metadata);
-
-/* The member of a snapshot's metadata that says how the state's events were loaded as an aggregate. */
-#define ES_SNAPSHOT_AGGREGATE "$aggregate"
+                     es_snapshot_filter_fn *accept, void *context, struct esdb_snapshot *out, struct esdb_error *err);
 
 /* Finds the latest snapshot from which an aggregate is loaded, without its state. min_version and as_of: as in
  * struct esdb_snapshot_query. ESDB_ENOTFOUND: there is none, or that program does not load aggregates. */

@@ -81,13 +81,8 @@ void es_snapshot_schemas_renew(const esdb_schemas *schemas, struct esdb_text rec
     }
 }
 
-bool es_snapshot_kind_upcasts(struct esdb_text kind) {
-    return kind.at && fmt_text_find(kind, FMT_TEXT(" upcast"));
-}
-
-static bool has_schemas_of_kind(void *kind, struct esdb_text metadata) {
-    const struct esdb_text fold = fmt_json_get(metadata, "fold");
-    return fold.at && fmt_text_equal(fold, *(const struct esdb_text *)kind) && fmt_json_get(metadata, "schemas").at;
+static bool has_schemas_of_kind(void *kind, const struct es_snapshot_identity *id) {
+    return id->schemas.at && fmt_text_equal(id->fold, *(const struct esdb_text *)kind);
 }
 
 /* Lists the types of `recorded` again, with the present schemas. */
@@ -107,18 +102,18 @@ static int put_schemas(esdb *db, struct esdb_text stream, uint64_t version, stru
     struct esdb_snapshot former = {0};
     int rc = es_snapshot_find(db, stream, &q, has_schemas_of_kind, &kind, &former, err);
     if (rc == 0 || rc == ESDB_ENOTFOUND)
-        rc = renew(db, fmt_json_get(former.metadata, "schemas"), out, err);
+        rc = renew(db, es_snapshot_identify(former.metadata).schemas, out, err);
     esdb_snapshot_release(&former);
     return rc;
 }
 
 int es_snapshot_add_schemas(esdb *db, struct esdb_text stream, struct esdb_new_snapshot *s, struct es_buffer *room,
                             struct esdb_error *err) {
-    const struct esdb_text kind = fmt_json_get(s->metadata, "fold");
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
     struct es_buffer schemas = {0};
-    if (!es_snapshot_kind_upcasts(kind) || fmt_json_get(s->metadata, "schemas").at)
+    if (id.saver != ES_SAVER_FOLD || !id.upcasts || id.schemas.at)
         return 0;
-    int rc = put_schemas(db, stream, s->version, kind, &schemas, err);
+    int rc = put_schemas(db, stream, s->version, id.fold, &schemas, err);
     if (rc == 0 && es_buffer_check(&schemas) == 0 && es_buffer_add_text(room, s->metadata) == 0)
         es_object_add_json(room, FMT_TEXT("schemas"), es_buffer_text(&schemas));
     if (rc == 0 && (es_buffer_check(&schemas) < 0 || es_buffer_check(room) < 0))
@@ -156,7 +151,7 @@ static bool treat_alike(const esdb_schemas *then, const esdb_schemas *now, struc
 
 int es_aggregate_snapshot_fits_schemas(esdb *db, const struct esdb_snapshot *s, const esdb_schemas *now,
                                        struct esdb_error *err) {
-    const struct esdb_text record = fmt_json_get(s->metadata, ES_SNAPSHOT_AGGREGATE);
+    const struct esdb_text record = es_snapshot_identify(s->metadata).aggregate;
     esdb_schemas *then = NULL;
     uint64_t end = s->position; /* without a record, the snapshot is taken to have fitted when it was saved */
     const bool was_upcast = record.at ? es_json_number(record, "upcast_at", &end) : now != NULL;

@@ -21,9 +21,6 @@ bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_
 /* Writes that member into the empty `out`, for the same types. A state that was made without upcasting lists none, and may contain any. */
 void es_snapshot_schemas_renew(const esdb_schemas *schemas, struct esdb_text recorded, struct es_buffer *out);
 
-/* `kind` is the member "fold", if there is one. */
-bool es_snapshot_kind_upcasts(struct esdb_text kind);
-
 /* A state that is corrected by hand names its fold, but not the schemas, without which a fold that upcasts would pass over it. This
  * adds the present ones, for the types of that fold's latest snapshot up to its version. s->metadata then points into `room`. */
 int es_snapshot_add_schemas(esdb *db, struct esdb_text stream, struct esdb_new_snapshot *s, struct es_buffer *room,

@@ -1,0 +1,24 @@
+/* choose.h: the snapshot from which a fold or an aggregate continues.
+ *
+ * A reader gets the highest snapshot that concerns it and fits. If another program has saved that one, its state may have another
+ * form, so it gives way to the reader's own highest one, provided that the events between them are there. A snapshot whose saver is
+ * unnamed still replaces the reader's own of the same version, which is how users remove data from a state. */
+#ifndef ES_SNAPSHOT_CHOOSE_H
+#define ES_SNAPSHOT_CHOOSE_H
+
+#include "libcore/snapshot/identity.h"
+
+/* The functions that return an int return 1 for yes, 0 for no, or an error. */
+struct es_snapshot_reader {
+    void *context;
+    es_snapshot_filter_fn *is_concerned; /* is asked about the last saved snapshot first */
+    es_snapshot_filter_fn *is_own;
+    int (*fits)(void *context, const struct esdb_snapshot *s, struct esdb_error *err); /* NULL: all do */
+    int (*has_events)(void *context, uint64_t first_version, uint64_t last_version, struct esdb_error *err);
+};
+
+/* Chooses among the wanted snapshots. *out must be empty, and stays so if there is none. */
+int es_snapshot_choose(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *wanted,
+                       const struct es_snapshot_reader *reader, struct esdb_snapshot *out, struct esdb_error *err);
+
+#endif

@@ -1,0 +1,29 @@
+/* identity.c: see identity.h. */
+#include "libcore/snapshot/identity.h"
+
+#include "format/text/compare.h"
+#include "format/text/json_path.h"
+#include "libcore/base/number.h"
+
+struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata) {
+    struct es_snapshot_identity id = {.fold = fmt_json_get(metadata, "fold"),
+                                      .aggregate = fmt_json_get(metadata, "$aggregate")};
+    uint64_t upcast_at;
+    if (id.fold.at) {
+        id.saver = ES_SAVER_FOLD;
+        id.replaces = fmt_json_get(metadata, "replaces");
+        id.schemas = fmt_json_get(metadata, "schemas");
+        id.has_init = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_INIT));
+        id.upcasts = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_UPCAST));
+        id.is_from_program = fmt_json_get(metadata, "from_program").at;
+    } else if (id.aggregate.at) {
+        id.saver = ES_SAVER_AGGREGATE;
+        id.upcasts = es_json_number(id.aggregate, "upcast_at", &upcast_at);
+    }
+    return id;
+}
+
+bool es_snapshot_is_programs(void *unused, const struct es_snapshot_identity *id) {
+    (void)unused;
+    return id->saver != ES_SAVER_FOLD;
+}

@@ -1,0 +1,38 @@
+/* identity.h: what the metadata of a snapshot say about who has computed its state, and how (FORMAT.md, "Snapshots"). */
+#ifndef ES_SNAPSHOT_IDENTITY_H
+#define ES_SNAPSHOT_IDENTITY_H
+
+#include "libcore/esdb.h"
+
+/* The words that follow the program in the signature of a fold. */
+#define ES_SIGNATURE_INIT " init "
+#define ES_SIGNATURE_UPCAST " upcast"
+#define ES_SIGNATURE_SKIPS " skip-invalid"
+
+enum es_saver {
+    ES_SAVER_UNNAMED,   /* a program or a user; such a snapshot replaces the earlier ones of its version */
+    ES_SAVER_AGGREGATE, /* a program that has loaded the stream as an aggregate */
+    ES_SAVER_FOLD,      /* a fold, or somebody who has named one */
+};
+
+/* The texts are JSON values that point into the metadata. at == NULL: there is no such member. */
+struct es_snapshot_identity {
+    enum es_saver saver;
+    struct esdb_text fold;      /* its signature */
+    struct esdb_text replaces;  /* the signature of the fold whose state it has taken over */
+    struct esdb_text schemas;   /* with which the fold has upcast the events */
+    struct esdb_text aggregate; /* how the events were loaded */
+    bool has_init;              /* the fold was given an initial state */
+    bool upcasts;               /* the fold or the load of the aggregate did */
+    bool is_from_program;       /* the fold has continued from a snapshot that names no fold */
+};
+
+struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata);
+
+/* Says whether a snapshot is wanted. */
+typedef bool es_snapshot_filter_fn(void *context, const struct es_snapshot_identity *id);
+
+/* A filter: no fold has saved the snapshot. A fold's state has a form of its own, from which a program could not continue. */
+bool es_snapshot_is_programs(void *unused, const struct es_snapshot_identity *id);
+
+#endif
