@@ -46,11 +46,12 @@ static const struct cmd_tool tool = {
         "Missing fields and events without data change nothing. Numbers are added exactly, as decimals of up to\n"
         "38 digits: 0.1 and 0.2 are 0.3. With --reduce, numbers that jq would round are refused.\n"
         "\n"
-        "One stream, or each one with --per-stream, starts from the latest snapshot that a fold of the same kind, or\n"
-        "esdb-snapshot, has saved; not with filters, --right, --since and --until. With --init or --upcast, it must\n"
-        "have been saved with the same initial state and schemas. If no snapshot fits and the first events are gone, "
-        "the\n"
-        "fold lists the kinds of snapshot from which --keep-state can continue.",
+        "One stream, or each one with --per-stream, starts from the latest snapshot of the same kind of fold; not "
+        "with\n"
+        "filters, --right, --since and --until. With --init or --upcast, it must have been saved with the same "
+        "initial\n"
+        "state and schemas. If no snapshot fits and the first events are gone, the fold lists the kinds of snapshot\n"
+        "from which --keep-state can continue. The kind of those that name no fold is program.",
     .groups = es_fold_groups,
     .statuses = CMD_STATUS_SELECT | CMD_STATUS(9) | CMD_STATUS(3) | CMD_STATUS(10),
 };

@@ -86,6 +86,7 @@ static bool is_told_to_save(const struct cmd_fold_request *r) {
 
 static void offer_kind(const struct es_former_kind *kind) {
     char versions[64], others[48] = "", time[CMD_TIME_ROOM];
+    const bool is_of_program = strcmp(kind->name, ES_KIND_OF_PROGRAMS) == 0;
 
     if (kind->first_version == kind->last_version)
         snprintf(versions, sizeof versions, "version %" PRIu64, kind->last_version);
@@ -95,8 +96,9 @@ static void offer_kind(const struct es_former_kind *kind) {
     if (kind->other_streams > 0)
         snprintf(others, sizeof others, "; also for %" PRIu64 " other stream%s", kind->other_streams,
                  kind->other_streams == 1 ? "" : "s");
-    cmd_message("  --keep-state=%s (%s of %s, last saved %.*s%s)", ES_SHELL_WORD(kind->name), versions, kind->stream,
-                (int)cmd_put_time(time, kind->saved_us), time, others);
+    cmd_message("  --keep-state=%s (%s of %s, last saved %.*s%s)%s", ES_SHELL_WORD(kind->name), versions, kind->stream,
+                (int)cmd_put_time(time, kind->saved_us), time, others,
+                is_of_program ? ", only if the state that a program has saved suits this fold" : "");
 }
 
 /* Only the user knows whether one of them is an earlier form of this fold. */

@@ -58,7 +58,6 @@ struct es_fold_state {
     uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
-    bool is_from_program;      /* it goes back to a snapshot that does not say how it was computed */
     bool is_taken_over;        /* it began with a snapshot of the former kind */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
@@ -202,10 +201,10 @@ int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint
 
 /* ---- keep_state.c ---- */
 
-/* Adds the kinds of the wanted snapshots to an empty array of struct es_former_kind, the most recently saved first. */
-int es_former_kinds_list(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *wanted,
-                         struct es_buffer *kinds, struct esdb_error *err);
-struct es_former_kind *es_former_kind_find(const struct es_buffer *kinds, struct esdb_text name); /* NULL: none */
+/* Finds the snapshot of the former kind from which a changed fold would continue. *is_preferred: it is to be used even if the
+ * state could be computed without it. ESDB_ENOTFOUND: there is none. */
+int es_former_snapshot_find(esdb *db, struct esdb_text stream, struct esdb_snapshot_query wanted, struct esdb_text name,
+                            struct esdb_snapshot *out, bool *is_preferred, struct esdb_error *err);
 
 /* Writes a state that a fold of this kind has saved, without tags that `f` would not understand. 0, ESDB_EINVALID or -ENOMEM. */
 int es_fold_convert(esdb_fold *f, struct esdb_text kind, struct esdb_text state, struct es_buffer *out,
@@ -229,15 +228,11 @@ bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded);
 #define ES_FOLD_CHECKSUM_ROOM 17u
 void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]);
 
-/* For es_snapshot_find(): the fold can continue from the snapshot; it can, and the snapshot is no program's; it could without its
- * initial state and upcasting; the snapshot was made with an initial state. */
-bool es_fold_fits(void *fold, const struct es_snapshot_identity *id);
+/* For es_snapshot_find(): the fold can continue from the snapshot unasked; it is a program's, or would suit the fold without its
+ * initial state and upcasting; it was made with an initial state. */
 bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id);
 bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id);
 bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id);
-
-/* Returns whether a program has saved the snapshot, or one from which its state was folded, without saying how it was computed. */
-bool es_fold_is_from_program(const struct es_snapshot_identity *id);
 
 /* Returns whether a snapshot says that its fold has taken over from the kind of this one. */
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id);
@@ -269,11 +264,6 @@ void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char 
 /* A state starts from a snapshot of its own: warns if the fold has taken over another kind than the one that is named now. */
 int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
                            struct esdb_error *err);
-
-/* A state starts from this snapshot: warns if the snapshot does not say how it was computed. removed_before: the first version that
- * the stream still has, or 0 if no former kind of snapshot is to be offered. */
-int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot *s,
-                         uint64_t removed_before, const struct esdb_query *q, struct esdb_error *err);
 
 /* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
 int es_fold_warn_of_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);

@@ -84,7 +84,6 @@ static int renew_schemas(const esdb_fold *f, struct es_fold_state *s, struct esd
 }
 
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, const struct es_snapshot_identity *id) {
-    s->is_from_program = es_fold_is_from_program(id);
     if (!records_schemas(f))
         return 0;
     return s->is_taken_over ? renew_schemas(f, s, id->schemas) : begin_schemas(s, id->schemas);
@@ -115,10 +114,9 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
         return -ENOMEM;
     const struct esdb_text kind = sign(f, f->init, f->schemas != NULL, room);
     es_object_add_text(metadata, FMT_TEXT("fold"), kind);
-    if (s->is_taken_over && !fmt_text_equal(f->former_kind, kind)) /* other schemas do not make another kind */
+    /* Other schemas do not make another kind, and a program goes on needing its snapshots. */
+    if (s->is_taken_over && !fmt_text_equal(f->former_kind, kind) && !fmt_text_is(f->former_kind, ES_KIND_OF_PROGRAMS))
         es_object_add_text(metadata, FMT_TEXT("replaces"), f->former_kind);
-    if (s->is_from_program)
-        es_object_add_json(metadata, FMT_TEXT("from_program"), FMT_TEXT("true"));
     if (s->schemas)
         es_object_add_json(metadata, FMT_TEXT("schemas"), es_buffer_text(s->schemas));
     return es_buffer_check(metadata);
@@ -128,18 +126,13 @@ bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id) {
     return id->saver != ES_SAVER_FOLD || es_fold_accepts(fold, id->fold);
 }
 
-bool es_fold_fits(void *fold, const struct es_snapshot_identity *id) {
+bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
     const esdb_fold *f = fold;
     char room[ES_FOLD_SIGNATURE_ROOM];
-    if (!f->init.at && !f->schemas)
-        return es_fold_fits_plain(fold, id);
-    if (id->saver != ES_SAVER_FOLD || !serves(id->fold, sign(f, f->init, f->schemas != NULL, room)))
+    if (id->saver != ES_SAVER_FOLD || id->is_from_program ||
+        !serves(id->fold, sign(f, f->init, f->schemas != NULL, room)))
         return false;
     return !f->schemas || es_snapshot_schemas_are_unchanged(f->schemas, id->schemas);
-}
-
-bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
-    return id->saver == ES_SAVER_FOLD && es_fold_fits(fold, id);
 }
 
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id) {
@@ -150,8 +143,4 @@ bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identit
 bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id) {
     (void)unused;
     return id->has_init;
-}
-
-bool es_fold_is_from_program(const struct es_snapshot_identity *id) {
-    return id->saver != ES_SAVER_FOLD || id->is_from_program;
 }

@@ -85,25 +85,6 @@ int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64
     return warn_of_beginning(f, db, q, removed_before, ES_WARN_REMOVED_EVENTS, &what, IF_INTENDED LEAVES_OUT, err);
 }
 
-int es_fold_check_origin(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot *s,
-                         uint64_t removed_before, const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_error what = {0};
-    char room[ES_FOLD_SIGNATURE_ROOM], pair[sizeof "fold=" + ES_FOLD_SIGNATURE_ROOM], advice[170];
-    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
-    if (!es_fold_is_from_program(&id))
-        return 0;
-    es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
-                   "the fold starts from the snapshot of version %" PRIu64
-                   ", which %sa program saved, and which may hold a different kind of state",
-                   s->version, id.is_from_program ? "goes back to one that " : "");
-    snprintf(pair, sizeof pair, "fold=%s", es_fold_signature(f, room).at);
-    snprintf(
-        advice, sizeof advice,
-        "--no-snapshot ignores it, and leaves out any removed events; if it suits this fold, save it with -m %.60s",
-        ES_SHELL_WORD(pair));
-    return warn_of_beginning(f, db, q, removed_before, ES_WARN_SAVED_STATE, &what, advice, err);
-}
-
 static bool is_own_takeover(void *fold, const struct es_snapshot_identity *id) {
     return id->replaces.at && es_fold_is_own(fold, id);
 }

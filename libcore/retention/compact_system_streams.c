@@ -251,7 +251,7 @@ static void warn_of_other_states(const struct es_superseded *s, struct esdb_text
     }
 }
 
-/* Only a fold without an initial state and without upcasting continues from the state that a program has saved in place of its own. */
+/* A fold does not continue by itself from the state that a program has saved in place of its own. */
 void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e) {
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
     if (e->version >= s->emptied_before || !es_snapshot_kinds_lack_events(&s->kinds))
@@ -259,8 +259,7 @@ void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_
     for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
         if (is_corrected(kind, e->version))
             warn_of_other_states(s, stream, kind);
-        const bool is_choosy = kind->fold.len > 0 && (kind->has_init || kind->upcasts);
-        if (is_choosy && !kind->is_replaced && kind->fitting.record == e->version &&
+        if (kind->fold.len > 0 && !kind->is_replaced && kind->fitting.record == e->version &&
             es_snapshot_is_followed(&s->kinds, kind->fitting))
             es_warn_once(
                 ES_WARN_AFFECTED_CONSUMERS,

@@ -55,7 +55,8 @@ static int prefer_own(struct choice *c, struct esdb_snapshot_query q, struct esd
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     q.min_version = q.max_version = own.version;
     esdb_snapshot_release(&own);
-    rc = q.max_version < s->version ? r->has_events(r->context, q.max_version + 1, s->version, err) : 1;
+    const bool may_lack_events = r->has_events && q.max_version < s->version;
+    rc = may_lack_events ? r->has_events(r->context, q.max_version + 1, s->version, err) : 1;
     return rc == 1 ? take_fitting(c, q, is_own_or_replacement, s, err) : rc;
 }
 

@@ -14,7 +14,8 @@ struct es_snapshot_reader {
     es_snapshot_filter_fn *is_concerned; /* is asked about the last saved snapshot first */
     es_snapshot_filter_fn *is_own;
     int (*fits)(void *context, const struct esdb_snapshot *s, struct esdb_error *err); /* NULL: all do */
-    int (*has_events)(void *context, uint64_t first_version, uint64_t last_version, struct esdb_error *err);
+    int (*has_events)(void *context, uint64_t first_version, uint64_t last_version,
+                      struct esdb_error *err); /* NULL: yes */
 };
 
 /* Chooses among the wanted snapshots. *out must be empty, and stays so if there is none. */

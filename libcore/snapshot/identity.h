@@ -24,7 +24,7 @@ struct es_snapshot_identity {
     struct esdb_text aggregate; /* how the events were loaded */
     bool has_init;              /* the fold was given an initial state */
     bool upcasts;               /* the fold or the load of the aggregate did */
-    bool is_from_program;       /* the fold has continued from a snapshot that names no fold */
+    bool is_from_program; /* a fold of 1.5 or earlier has continued, unasked, from a snapshot that names no fold */
 };
 
 struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata);

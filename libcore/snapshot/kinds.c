@@ -48,9 +48,7 @@ static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e,
     const struct es_snapshot_place place = {s->version + 1, e->version, e->position};
     const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
     const struct es_snapshot_kind own = {.fold = id.fold.at ? id.fold : FMT_TEXT(""),
-                                         .is_aggregate = id.saver == ES_SAVER_AGGREGATE,
-                                         .has_init = id.has_init,
-                                         .upcasts = id.upcasts};
+                                         .is_aggregate = id.saver == ES_SAVER_AGGREGATE};
     int rc = add_kind(k, own);
     if (rc == 0 && id.replaces.at)
         rc = add_kind(k, (struct es_snapshot_kind){.fold = id.replaces, .is_replaced = true});

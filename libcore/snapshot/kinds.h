@@ -18,7 +18,6 @@ struct es_snapshot_place {
 struct es_snapshot_kind {
     struct esdb_text fold; /* the signature, as a JSON string; empty: a program has saved them */
     bool is_aggregate;
-    bool has_init, upcasts;           /* as in the identity of the last one saved */
     struct es_snapshot_place latest;  /* of the highest version, and of those the last one saved */
     struct es_snapshot_place fitting; /* likewise among those that fit the schemas */
     /* A program's snapshot that has since been saved for the version of `latest`, and the one of this kind that `latest` has

@@ -102,10 +102,9 @@ assert_nowhere() {
     esdb-link run --once
     assert_fold 01234 l
     echo '"7"' | esdb-snapshot save -q --link l --version 3
-    run_split fold l
+    run -9 fold l
+    run_split fold l --keep-state=program
     assert_equal "$status: ${output//word/}" '0: "74"'
-    # shellcheck disable=SC2154 # set by run_split
-    assert_regex "$stderr" 'which a program saved'
     esdb-snapshot delete -q --link l
     run -9 fold l
 }

@@ -15,23 +15,12 @@ def test_as_of_refuses_a_unix_time(esdb_store):
     assert esdb_store.fold(Query('s', as_of=99)).value == {'n': 1}
 
 
-def test_a_fold_warns_of_a_snapshot_that_a_program_saved(esdb_store, caplog):
+def test_a_fold_takes_the_snapshot_of_a_program_only_if_that_names_the_fold(esdb_store, caplog):
     esdb_store.append('s', NewEvent('T', {'n': 1}))
     esdb_store.save_snapshot('s', {'steps': 1}, 0, read_at=esdb_store.end_position())
+    assert esdb_store.fold('s').value == {'n': 1}
+    subprocess.run(['esdb-snapshot', 'save', '-S', esdb_store.path, '--version', '0', '-m', 'fold=tagged', 's'], input=b'{"steps":1}', check=True)
     assert esdb_store.fold('s').value == {'steps': 1}
-    assert 'starts from the snapshot of version 0' in caplog.text
-
-
-def test_the_warning_outlasts_the_snapshots_of_folds(esdb_store, caplog):
-    esdb_store.append('s', NewEvent('T', {'n': 1}))
-    esdb_store.save_snapshot('s', {'steps': 1}, 0, read_at=esdb_store.end_position())
-    for _ in range(3):
-        esdb_store.append('s', NewEvent('T', {'n': 1}))
-        esdb_store.fold('s', save_every=1)
-    assert caplog.text.count('goes back to one that a program saved') == 2
-    subprocess.run(['esdb-snapshot', 'save', '-S', esdb_store.path, '--version', '3', '-m', 'fold=tagged', 's'], input=b'{}', check=True)
-    caplog.clear()
-    assert esdb_store.fold('s').value == {}
     assert caplog.text == ''
 
 

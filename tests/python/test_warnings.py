@@ -15,7 +15,6 @@ DOUBTS = [
     ('removed-events', lambda store: store.seen('old')),
     ('removed-events', lambda store: store.read('old', from_version=1).close()),
     ('removed-events', lambda store: store.fold(Query('old', types='T'))),
-    ('saved-state', lambda store: store.fold('web', save_every=1)),
     ('rounded-number', lambda store: store.load('long')),
     ('rounded-number', lambda store: next(store.follow('long'))),
 ]
@@ -34,7 +33,6 @@ FAILURES = [
 @pytest.fixture
 def path(esdb_store):
     esdb_store.append('web', NewEvent('T', {'time': '2024-03-05T10:00:00Z'}), NewEvent('T', {'time': 'soon'}))
-    esdb_store.save_snapshot('web', {}, 0, read_at=esdb_store.end_position())
     esdb_store.append('text', *(NewEvent('T', line) for line in ('took 1', 'other', 'other', 'took 2')))
     esdb_store.append('old', *[NewEvent('T')] * 3)
     subprocess.run(['esdb-append', '-q', '-S', esdb_store.path, 'long'], check=True,

@@ -174,13 +174,11 @@ LONG_STATE='reduce=.%2B[$event]'
     in_sql erasures
 }
 
-@test "saved-state: a fold starts from a program's snapshot" {
+@test "saved-state: a fold has taken over another kind than the one that is named" {
     given 1 2 3
-    for stream in s big; do esdb-snapshot save -q --version 0 $stream <<<'[]'; done
-    tool_and_address esdb-fold s --reduce .
-    small_answer "/state/s?$LONG_STATE"
-    large_answer "/state/big?$LONG_STATE"
-    in_python 'store.fold("s", reduce=".")'
+    esdb-snapshot save -q --version 0 -m fold=tagged -m replaces=one s <<<'{}'
+    tool_and_address esdb-fold s --keep-state=another --upto 0
+    small_answer '/state/s?keep-state=another&upto=0'
 }
 
 @test "stale-node: a lag is measured on a node whose daemon is stopped" {

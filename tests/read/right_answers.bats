@@ -156,21 +156,6 @@ put_times() {
     done
 }
 
-@test "a fold warns of a snapshot that a program saved, until that is marked as suitable" {
-    put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
-    esdb-snapshot save -q --version 0 a <<<'{"steps":1}'
-    warns '{"steps":1,"n":2}' 'a: the fold starts from the snapshot of version 0, .* -m .?fold=tagged' esdb-fold a
-    answers '{"n":3}' esdb-fold a --no-snapshot
-    start_server
-    expect 200 GET /state/a
-    assert_regex "$(header Esdb-Message)" 'starts from the snapshot'
-
-    warns '{"steps":2}' "-m 'fold=jq [0-9a-f]{16}'" esdb-fold a --reduce '.steps += 1'
-    local option=${stderr##*save it with }
-    eval "esdb-snapshot save -q --version 0 ${option%)*} a" <<<'{"steps":1}'
-    answers '{"steps":2}' esdb-fold a --reduce '.steps += 1'
-}
-
 @test "the version of a sum, a count and statistics includes erased events" {
     put a '{"n":1}'
     echo '{"event_id":"note","event_type":"Noted"}' | esdb-append -q a

@@ -336,7 +336,7 @@ start_server_with_delays() {
 @test "a fold starts from a snapshot only for a client that may read it" {
     trust
     esdb-append -q -t A -d from=events s
-    echo '{"from":"snapshot"}' | esdb-snapshot save -q --version 0 s
+    echo '{"from":"snapshot"}' | esdb-snapshot save -q --version 0 -m fold=tagged s
     start_server
     local from
     for from in events:other snapshot:s; do

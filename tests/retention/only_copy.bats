@@ -126,7 +126,9 @@ purge() {
 @test "a corrected state purges the earlier ones" {
     local fold=()
     purge
-    assert_equal "$(esdb-fold a 2>/dev/null)" '{"n":5}'
+    assert_regex "$stderr" 'the fold "tagged" cannot go on.*-m fold='
+    run -9 esdb-fold a
+    assert_equal "$(esdb-fold --strict a --keep-state=program)" '{"n":5}'
 }
 
 @test "a corrected state with -m fold= purges the earlier ones" {
@@ -191,7 +193,7 @@ purge() {
         esdb-stream set --max-count 1 "\$snapshot:$correction"
         seal
         run -0 esdb-scavenge -q --strict
-        assert_output --regexp 'spares the snapshot of version 9, which the fold "tagged init .*\[remaining-copies\]$'
+        assert_output --regexp 'spares the snapshot of version 9, which the fold "tagged init .*\[remaining-copies\]'
         seal
         assert_silent esdb-scavenge -q
     done

@@ -454,7 +454,7 @@ system() {
 
 @test "snapshots that include an erased event are hidden at once and removed from disk; earlier ones stay" {
     for i in 0 1 2 3; do printf '{"event_type":"P","event_id":"p%d","data":{"secret%d":%d}}\n' $i $i $i; done | esdb-append -q a
-    for v in 1 2 3; do esdb-read a --versions 0..$v | jq -c -s 'map(.data) | add' >"state.$v"; esdb-snapshot save -q --version $v a <"state.$v"; done
+    for v in 1 2 3; do esdb-read a --versions 0..$v | jq -c -s 'map(.data) | add' >"state.$v"; esdb-snapshot save -q --version $v -m fold=tagged a <"state.$v"; done
     seen=$(esdb-read --all --system -r -n 1 | jq .position)
     esdb-scavenge --no-compact --erase p2
     assert_equal "$(esdb-snapshot list a | jq .version)" 1

@@ -83,7 +83,7 @@ put() {
     put a '{"n":{"$sum":1}}'
     assert_equal "$(started --init '{ "n": {"$sum": 100} }' 'a*')" '[1,107]'
     assert_equal "$(started --init '{"n":200}' a)" '[null,207]'
-    assert_equal "$(started a)" '[0,52]'
+    assert_equal "$(started a)" '[null,7]'
     assert_equal "$(started --reduce '.n += 1' --init '{"n":10}' --upto 1 --save-snapshot a)" '[null,12]'
     assert_equal "$(started --reduce '.n += 1' --init '{"n":10}' --skip-invalid a)" '[1,13]'
 }
@@ -258,16 +258,15 @@ put() {
     assert_output ''
 }
 
-@test "a fold starts from a foreign snapshot; an unsuitable one is an error" {
+@test "a fold starts from a foreign snapshot that names it; an unsuitable one is an error" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
-    esdb-snapshot save -q --version 0 a <<<'{"n":1000}'
-    run_split esdb-fold a
+    esdb-snapshot save -q --version 0 -m fold=tagged a <<<'{"n":1000}'
+    run -0 esdb-fold a
     assert_output '{"n":1002}'
-    assert_regex "$stderr" 'which a program saved'
-    esdb-snapshot save -q --version 1 a <<<'[1]'
+    esdb-snapshot save -q --version 1 -m fold=tagged a <<<'[1]'
     run_split esdb-fold a
     assert_message 8 'esdb-fold: a: cannot continue from the snapshot of version 1: the data is not an object'
-    esdb-snapshot save -q --version 1 --raw a <<<'x'
+    esdb-snapshot save -q --version 1 -m fold=tagged --raw a <<<'x'
     run_split esdb-fold a
     assert_message 8 'esdb-fold: a: cannot continue from the snapshot of version 1: it is not JSON'
     run esdb-fold --no-snapshot a

@@ -169,9 +169,10 @@ outlive_events() {
     program_saves named 2 100 -m "fold=$kind"
     program_saves anonymous 2 100
     gives 100 new named --init 0 --keep-state="$kind"
-    run_split new anonymous --init 0 --keep-state="$kind"
-    assert_equal "$output" 100
-    assert_regex "$stderr" 'which a program saved'
+    run -9 new anonymous --init 0 --keep-state="$kind"
+    refute_output --partial "$kind"
+    assert_output --partial --keep-state=program
+    gives 100 new anonymous --init 0 --keep-state=program
 }
 
 @test "a refusal offers archives only if there are any, and no kinds to a fold that has merely fallen behind" {
@@ -205,20 +206,49 @@ outlive_events() {
 
 # ---- snapshots of programs ----
 
-@test "a fold prefers its own snapshot to a program's, unless that replaces it or events are missing" {
+@test "a fold of a whole stream passes over the snapshots of programs, also one that replaces its own" {
+    put a 1 2
+    program_saves a 1 100
+    gives 3 old a --strict --save-snapshot
+    put a 4
+    program_saves a 2 100
+    gives '{"stream_id":"a","version":2,"events":1,"snapshot_version":1,"state":7}' old a --strict --per-stream
+    program_saves a 1 100
+    gives 7 old a --strict
+    gives 100 old a --keep-state=program
+}
+
+@test "once events are gone, a fold takes a program's snapshot only on request" {
     outlive_events a
     put a 4 8
     program_saves a 2 100
     gives 15 old a --strict
-    run_split new a
-    assert_regex "$output $stderr" "^180 .*snapshots of the kind '$kind' .*--no-snapshot ignores it, and leaves out any removed"
+    run -9 new a
+    assert_output --partial "--keep-state='$kind' (version 1 of a"
+    assert_line --regexp ' --keep-state=program \(version 2 of a, .*only if the state that a program has saved suits'
     gives 123 new a --keep-state="$kind" --strict
     program_saves a 1 50 -m '$aggregate=x'
     gives 15 old a --strict
     program_saves a 1 1000
-    gives 1012 old a --no-warn saved-state
-    cut_before 3 a
-    gives 108 old a --no-warn saved-state
+    run -9 old a --save-snapshot
+    refute_output --partial "$kind"
+    gives 108 old a --keep-state=program --save-snapshot
+    gives null newest a .replaces
+    gives 108 old a --strict
+}
+
+@test "a state that 1.5 has folded from a program's is computed again, or kept on request" {
+    put a 1 2
+    old a --save-snapshot
+    kind=$(newest a .fold)
+    put b 1 2
+    program_saves b 1 100 -m "fold=$kind" -m from_program=true
+    gives 3 old b --strict
+    cut_before 2 b
+    run -9 old b
+    assert_output --partial "--keep-state='$kind'"
+    gives 100 old b --keep-state="$kind" --save-snapshot
+    gives 100 old b --strict
 }
 
 @test "a corrected state purges data from the store, whether or not it names the fold" {
@@ -231,9 +261,10 @@ outlive_events() {
     done
     program_saves named 1 '{"paid":true}' -m fold=tagged
     program_saves anonymous 1 '{"paid":true}'
+    gives '{"paid":true}' esdb-fold anonymous --keep-state=program --save-snapshot
     for stream in named anonymous; do
         put $stream '{"sent":true}'
-        gives '{"paid":true,"sent":true}' esdb-fold $stream --save-snapshot --no-warn saved-state
+        gives '{"paid":true,"sent":true}' esdb-fold $stream --save-snapshot
     done
     esdb-stream set --max-count 1 '$snapshot:*'
     put filler 1
@@ -241,7 +272,7 @@ outlive_events() {
     esdb-scavenge -q
     run -1 grep -rl 'Elm Street' "$ESDB_STORE"
     gives '{"paid":true,"sent":true}' esdb-fold named
-    gives '{"paid":true,"sent":true}' esdb-fold anonymous --no-warn saved-state
+    gives '{"paid":true,"sent":true}' esdb-fold anonymous
 }
 
 # ---- projections ----

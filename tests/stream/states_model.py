@@ -123,8 +123,6 @@ class World:
 
     def fold(self, fold, stream, saves):
         result = self.run_fold(fold, stream, *['--save-snapshot'] * saves)
-        if 'which a program saved' in result.stderr and '--no-snapshot' in result.stderr:
-            result = self.run_fold(fold, stream, '--no-snapshot', '--save-snapshot')
         if result.returncode != 0:
             return None, False
         answer = json.loads(result.stdout or '{}')
@@ -288,11 +286,9 @@ class World:
             self.model.saved.discard((fold, stream))
             if not self.exists(stream) or (fold, stream) in self.model.lost or stream in self.model.gapped:
                 continue
-            refusal = self.run_fold(fold, stream, '--no-snapshot', '--save-snapshot') if fold != 'upcasting' else None
-            if refusal is None or refusal.returncode != 0:
-                refusal = self.run_fold(fold, stream, '--save-snapshot')
+            refusal = self.run_fold(fold, stream, '--save-snapshot')
             if refusal.returncode != 0:
-                if 'which a program saved' not in refusal.stderr and ('--keep-state' not in refusal.stderr or former not in refusal.stderr):
+                if '--keep-state' not in refusal.stderr or former not in refusal.stderr:
                     raise Fault(f'the refusal does not offer --keep-state with {former}')
                 self.run_fold(fold, stream, '--save-snapshot', f'--keep-state={former}')
             if not self.compute(fold, stream):

@@ -39,10 +39,12 @@ folds() {
 @test "a refused fold saves no snapshot" {
     new_store
     add a a
-    esdb-snapshot save -q --version 0 a <<<5
-    folds '9 6 saved-state' a --reduce '. + 1' --save-snapshot --strict
+    esdb-fold a --reduce '. + 1' --upto 0 --save-snapshot
+    kind=$(esdb-snapshot list a | jq -r .metadata.fold)
+    esdb-snapshot save -q --version 0 -m "fold=$kind" -m replaces=one a <<<5
+    folds '9 6 saved-state' a --reduce '. + 1' --keep-state=another --save-snapshot --strict
     assert_equal "$(esdb-snapshot load a)" 5
-    folds '0 6' a --reduce '. + 1' --save-snapshot --strict --no-warn saved-state
+    folds '0 6' a --reduce '. + 1' --keep-state=another --save-snapshot --strict --no-warn saved-state
     assert_equal "$(esdb-snapshot load a)" 6
 }
 
