@@ -1,6 +1,6 @@
 /* fold_signature.c: how a state was made, and so which folds may continue from it. The metadata of a snapshot is
  *
- *   {"fold":"jq PROGRAM init STATE upcast skip-invalid","schemas":{"TYPE":"SCHEMA"}}
+ *   {"fold":"jq PROGRAM init STATE upcast skip-invalid","computed":VERSION,"schemas":{"TYPE":"SCHEMA"}}
  *
  * with checksums for PROGRAM, STATE and SCHEMA (FORMAT.md, "Snapshots"). Only the types of the stream's events are listed:
  * a snapshot may be all that is left of them, and must outlive changes to the schemas of other types. A fold that has taken over
@@ -108,7 +108,7 @@ int es_fold_note_type(const esdb_fold *f, struct es_fold_state *s, struct esdb_t
 /* ---- the metadata of snapshots ---- */
 
 int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buffer *metadata) {
-    char room[ES_FOLD_SIGNATURE_ROOM];
+    char room[ES_FOLD_SIGNATURE_ROOM], version[24];
     /* A cursor does not tell the type of an event that it cannot upcast. */
     if (f->skipped.count > 0 && es_fold_note_type(f, s, FMT_TEXT(ES_SNAPSHOT_ALL_TYPES)) < 0)
         return -ENOMEM;
@@ -117,6 +117,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
     /* Other schemas do not make another kind, and a program goes on needing its snapshots. */
     if (s->is_taken_over && !fmt_text_equal(f->former_kind, kind) && !fmt_text_is(f->former_kind, ES_KIND_OF_PROGRAMS))
         es_object_add_text(metadata, FMT_TEXT("replaces"), f->former_kind);
+    snprintf(version, sizeof version, "%" PRId64, s->version);
+    es_object_add_json(metadata, FMT_TEXT("computed"), fmt_text(version));
     if (s->schemas)
         es_object_add_json(metadata, FMT_TEXT("schemas"), es_buffer_text(s->schemas));
     return es_buffer_check(metadata);

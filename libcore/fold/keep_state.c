@@ -26,18 +26,20 @@ static struct es_former_kind *find_kind(const struct es_buffer *kinds, struct es
     return NULL;
 }
 
-/* Snapshots come newest first. A user corrects a state by saving another under its version, with or without naming the fold.
- * A fold that upcasts also saves a version again, after its schemas have changed. is_replaced: by one that names no fold. */
+/* Snapshots come newest first. A user may correct a state under any version, so only one that the fold itself has computed lets
+ * lower ones count. A second snapshot of a version is a correction too, except that a fold which upcasts saves a version again after
+ * its schemas have changed. is_replaced: by one that names no fold. */
 static void add_version(struct es_former_kind *kind, uint64_t version, const struct es_snapshot_identity *id,
                         bool is_replaced) {
     const bool is_overwritten = version == kind->first_version && !id->schemas.at;
-    const bool is_floor = is_replaced || is_overwritten || id->saver != ES_SAVER_FOLD;
+    const bool is_computed = id->computed_end == version + 1;
+    const bool is_floor = is_replaced || is_overwritten || !is_computed;
     if (is_floor)
         kind->first_version = kind->has_floor ? MAX(kind->first_version, version) : version;
     else if (!kind->has_floor)
         kind->first_version = MIN(kind->first_version, version);
     kind->last_version = MAX(kind->last_version, version);
-    kind->is_corrected |= is_overwritten;
+    kind->is_corrected |= is_overwritten || (is_computed && kind->has_floor && !kind->has_replaced);
     kind->has_floor |= is_floor;
     kind->has_replaced |= is_replaced;
 }

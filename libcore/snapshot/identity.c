@@ -8,11 +8,12 @@
 struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata) {
     struct es_snapshot_identity id = {.fold = fmt_json_get(metadata, "fold"),
                                       .aggregate = fmt_json_get(metadata, "$aggregate")};
-    uint64_t upcast_at;
+    uint64_t computed, upcast_at;
     if (id.fold.at) {
         id.saver = ES_SAVER_FOLD;
         id.replaces = fmt_json_get(metadata, "replaces");
         id.schemas = fmt_json_get(metadata, "schemas");
+        id.computed_end = es_json_number(metadata, "computed", &computed) ? computed + 1 : 0;
         id.has_init = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_INIT));
         id.upcasts = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_UPCAST));
         id.is_from_program = fmt_json_get(metadata, "from_program").at;

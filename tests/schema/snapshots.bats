@@ -38,7 +38,7 @@ multiply() {
     with_n 1 2 | esdb-append -q s
     multiply T 2
     esdb-fold s --upcast --init '{"m":1}' --save-snapshot
-    assert_equal "$(esdb-snapshot list s | jq -c .metadata)" '{"fold":"tagged init 79fc14d1b9d3d61c upcast","schemas":{"T":"93b51cc2ce70731d"}}'
+    assert_equal "$(esdb-snapshot list s | jq -c .metadata)" '{"fold":"tagged init 79fc14d1b9d3d61c upcast","computed":1,"schemas":{"T":"93b51cc2ce70731d"}}'
     esdb-scavenge -q --before-version 1 s
     multiply T 3
     run_split esdb-fold s --upcast --init '{"m":1}'

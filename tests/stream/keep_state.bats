@@ -175,6 +175,43 @@ outlive_events() {
     gives 100 new anonymous --init 0 --keep-state=program
 }
 
+@test "it does not go back past a correction under a version that the fold has not saved" {
+    outlive_events a
+    put a 4 8
+    program_saves a 3 100 -m "fold=$kind"
+    gives 100 new a --keep-state="$kind"
+    put a 1
+    old a --save-snapshot
+    gives 110 new a --keep-state="$kind"
+    put a 0
+    program_saves a 5 200 -m "fold=$kind" -m computed=4
+    gives 200 new a --keep-state="$kind"
+}
+
+@test "it keeps a correction although the events are there, or the fold has an older snapshot of its own" {
+    put a 1 2
+    new a --save-snapshot
+    old a --save-snapshot
+    kind=$(newest a .fold)
+    put a 4
+    program_saves a 2 100 -m "fold=$kind"
+    gives 100 esdb-fold a --reduce '. + 1' --keep-state="$kind"
+    put a 1
+    gives 110 new a --keep-state="$kind" --save-snapshot
+    gives '{"stream_id":"a","version":3,"events":0,"snapshot_version":3,"state":110}' new a --keep-state="$kind" --per-stream
+}
+
+@test "it does not go back past a correction that was saved with 1.5" {
+    needs_release 1.5.0 esdb-fold esdb-snapshot
+    put a 1 2
+    "$OLD/esdb-fold" a --reduce '. + $event.data' --save-snapshot
+    kind=$(newest a .fold)
+    cut_before 2 a
+    put a 4
+    "$OLD/esdb-snapshot" save -q --version 2 -m "fold=$kind" a <<<100
+    gives 100 new a --keep-state="$kind"
+}
+
 @test "a refusal offers archives only if there are any, and no kinds to a fold that has merely fallen behind" {
     outlive_events a
     put a 4 8
