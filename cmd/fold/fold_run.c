@@ -108,8 +108,11 @@ static void offer_former_kinds(const struct cmd_fold_request *r, const esdb_fold
     if (kinds->len == 0)
         return;
     cmd_out_flush(cmd_stdout());
-    cmd_message("if this fold has changed, run it once %swith --save-snapshot and the kind that it had before:",
-                r->name ? "without --name, but " : "");
+    if (cmd_has("as-of")) /* a snapshot that is saved now does not exist at that time */
+        cmd_message("if this fold has changed, give the kind that it had at that time whenever you ask with --as-of:");
+    else
+        cmd_message("if this fold has changed, run it once %swith --save-snapshot and the kind that it had before:",
+                    r->name ? "without --name, but " : "");
     for (ES_EACH(es_former_kind, kind, *kinds))
         offer_kind(kind);
 }

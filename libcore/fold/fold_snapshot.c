@@ -125,7 +125,7 @@ int es_fold_begin_with_snapshot(esdb_fold *f, esdb *db, struct esdb_text stream,
     rc = find_own(&search, &s, err);
     if (rc == 0 && f->former_kind.at)
         rc = prefer_former(&search, lacks_events, &s, err);
-    if (rc == 0 && s.memory && !search.is_former)
+    if (rc == 0 && s.memory && !search.is_former && !search.is_replaced)
         rc = es_fold_check_takeover(f, db, stream, q, err);
     if (rc == 0 && s.memory)
         rc = begin_with(&search, &s, err);

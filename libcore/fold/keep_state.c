@@ -174,16 +174,28 @@ static int offer(esdb_fold *f, const struct es_former_kind *kind) {
     return es_buffer_add(&f->offered_kinds, kind, sizeof *kind);
 }
 
+struct own_search {
+    esdb_fold *fold;
+    bool is_replaced; /* another fold has taken over since this one last saved */
+};
+
+static bool is_own(void *context, const struct es_snapshot_identity *id) {
+    struct own_search *search = context;
+    search->is_replaced |= es_fold_is_replaced_by(search->fold, id);
+    return es_fold_is_own(search->fold, id);
+}
+
 /* Returns 1 if the fold's own snapshots are merely too old, so that the others are those of other folds, 0, or an error. */
 static int has_fallen_behind(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *usable,
                              struct esdb_error *err) {
     const struct esdb_snapshot_query wanted = {
         .max_version = usable->max_version, .as_of = usable->as_of, .no_state = true};
     struct esdb_snapshot own;
-    const int rc = es_snapshot_find(db, stream, &wanted, es_fold_is_own, f, &own, err);
+    struct own_search search = {.fold = f};
+    const int rc = es_snapshot_find(db, stream, &wanted, is_own, &search, &own, err);
     if (rc < 0)
         return rc == ESDB_ENOTFOUND ? 0 : rc;
-    const bool is_behind = own.version < usable->min_version;
+    const bool is_behind = own.version < usable->min_version && !search.is_replaced;
     esdb_snapshot_release(&own);
     return is_behind;
 }

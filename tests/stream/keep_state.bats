@@ -213,9 +213,10 @@ outlive_events() {
 }
 
 @test "a refusal offers archives only if there are any, and no kinds to a fold that has merely fallen behind" {
-    outlive_events a
+    put a 1 2
+    old a --save-snapshot
     put a 4 8
-    esdb-fold a --reduce '. + 1' --keep-state="$kind" --save-snapshot
+    esdb-fold a --reduce '. + 1' --save-snapshot
     cut_before 3 a
     run -9 old a
     refute_output --regexp 'keep-state|archive'
@@ -224,6 +225,32 @@ outlive_events() {
     run -9 old b
     assert_output --partial '(--with-archive includes archived events; --no-snapshot leaves out'
     gives 3 old b --with-archive
+}
+
+@test "a change that is taken back is offered the kind that has replaced it" {
+    outlive_events a
+    new a --keep-state="$kind" --save-snapshot
+    put a 4
+    new a --save-snapshot
+    changed=$(newest a .fold)
+    cut_before 3 a
+    run -9 old a
+    assert_output --partial "--keep-state='$changed' (version 2 of a"
+    gives 43 old a --keep-state="$changed" --save-snapshot
+    put a 1
+    gives 44 old a --strict
+}
+
+@test "the advice for a time before the change works" {
+    outlive_events a
+    put a 4
+    before=pos:$(esdb-read a | jq .position)
+    put a 8
+    new a --keep-state="$kind" --save-snapshot
+    run -9 new a --as-of "$before"
+    assert_output --partial 'whenever you ask with --as-of'
+    assert_output --partial "--keep-state='$kind'"
+    gives 43 new a --as-of "$before" --keep-state="$kind"
 }
 
 @test "options that would have no effect are refused" {

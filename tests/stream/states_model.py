@@ -281,7 +281,7 @@ class World:
     def edit_fold(self):
         fold = self.random.choice(self.folds)
         former = kind_of(self.tools, fold, self.model.edits[fold])
-        self.model.edits[fold] += 1
+        self.model.edits[fold] += -1 if self.model.edits[fold] and self.random.random() < 0.3 else 1  # some edits are taken back
         for stream in STREAMS:
             self.model.saved.discard((fold, stream))
             if not self.exists(stream) or (fold, stream) in self.model.lost or stream in self.model.gapped:
