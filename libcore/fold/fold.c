@@ -103,6 +103,7 @@ int esdb_fold_open(const struct esdb_fold_options *o, esdb_fold **out, struct es
         esdb_fold_close(f);
         return rc;
     }
+    es_fold_note_zone(f, fmt_text(NULL));
     *out = f;
     return 0;
 }
@@ -439,9 +440,10 @@ static int lacks_events(const esdb_fold *f, const struct es_fold_state *s, struc
     const char *with = f->init.at ? " with this initial state" : "";
     if (f->schemas)
         with = f->init.at ? " with this initial state and these schemas" : " with these schemas";
-    return es_fail_stream(err, ESDB_EINCOMPLETE, es_fold_name(f, s),
-                          "events before version %llu were removed, and no snapshot of this kind of fold%s covers them",
-                          (unsigned long long)s->lacks, with);
+    return es_fail_stream(
+        err, ESDB_EINCOMPLETE, es_fold_name(f, s),
+        "events before version %llu were removed, and no snapshot of this kind of fold%s%s covers them",
+        (unsigned long long)s->lacks, with, f->zone[0] ? " in this time zone" : "");
 }
 
 int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err) {

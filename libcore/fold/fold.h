@@ -5,6 +5,7 @@
  *   fold_snapshot.c   the snapshot with which a state begins
  *   keep_state.h   a changed fold takes over a saved state
  *   fold_signature.c  how a state was made, and which snapshots fit
+ *   fold_zone.c    the time zone on which a state depends
  *   fold_warning.c why a result may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
@@ -59,6 +60,7 @@ struct es_fold_state {
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
     bool is_taken_over;        /* it began with a snapshot of the former kind */
+    bool lacked_zone;          /* it began with a snapshot that depends on a time zone, but does not say on which */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
@@ -122,6 +124,7 @@ struct esdb_fold {
     struct es_fold_archive archive;
     struct es_fold_copies copies;
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
+    char zone[32];         /* the part of its signature that names the time zone; empty: its states depend on none */
     bool is_projection;
     bool accepts_losses;  /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
     bool advises_options; /* its warnings name options of esdb-fold */
@@ -215,14 +218,25 @@ int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_
                         const struct esdb_query *q, struct esdb_error *err);
 void es_fold_offer_archives(esdb_fold *f, esdb *db, const struct esdb_query *q);
 
+/* ---- fold_zone.c ---- */
+
+/* Sets f->zone for the fold's program, and for the jq expression that selects the events of a projection, which may be absent. */
+void es_fold_note_zone(esdb_fold *f, struct esdb_text select);
+
 /* ---- fold_signature.c ---- */
 
 /* Prints the signature of the fold that a projection records. Returns it. */
-#define ES_FOLD_SIGNATURE_ROOM 80u
+#define ES_FOLD_SIGNATURE_ROOM 96u
 struct esdb_text es_fold_signature(const esdb_fold *f, char out[ES_FOLD_SIGNATURE_ROOM]);
 
 /* Returns whether the fold continues a projection's state with this signature, which is a JSON string. */
 bool es_fold_accepts(const esdb_fold *f, struct esdb_text recorded);
+
+/* Returns whether a signature differs from the fold's in its time zone. is_of_snapshot: it is not a projection's. */
+bool es_fold_is_of_other_zone(const esdb_fold *f, struct esdb_text recorded, bool is_of_snapshot);
+
+/* Returns whether a signature is the one that the fold's snapshots had before they named their time zone. */
+bool es_fold_is_without_zone(const esdb_fold *f, struct esdb_text recorded);
 
 /* Prints the checksum of the initial state that the fold was opened with, or of the default. It is empty if this kind has none. */
 #define ES_FOLD_CHECKSUM_ROOM 17u

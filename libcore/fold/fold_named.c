@@ -190,6 +190,9 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (!state.at || !es_json_number(e->data, "position", &n->made.position))
         return es_fail(err, ESDB_ECORRUPT, "%s: version %" PRIu64 " is not a valid projection state", n->room,
                        e->version);
+    if (!keeps_state && es_fold_is_of_other_zone(n->fold, fmt_json_get(e->data, "fold"), false))
+        return es_fail_stream(err, ESDB_EUSAGE, n->name,
+                              "its state was computed in another time zone; set TZ as before");
     if (!keeps_state && !es_fold_accepts(n->fold, fmt_json_get(e->data, "fold")))
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
@@ -505,6 +508,7 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     if (rc == 0) {
         n.stream = fmt_name_join(n.room, FMT_FOLD_PREFIX, name);
         n.made.query = esdb_selector_query(selector);
+        es_fold_note_zone(f, n.made.query->select);
         rc = n.is_new && n.info.position == n.info.start ? run_first(&n, anew, err) : run(&n, anew, err);
     }
     if (rc == ESDB_EINCOMPLETE && selector)

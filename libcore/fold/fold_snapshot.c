@@ -16,8 +16,9 @@ struct search {
     esdb *db;
     struct esdb_text stream;
     struct esdb_snapshot_query wanted;
-    bool is_replaced; /* another fold has taken over since this one last saved */
-    bool is_former;   /* the snapshot that was found is of the former kind */
+    bool is_replaced;      /* another fold has taken over since this one last saved */
+    bool is_in_other_zone; /* the same program has since saved a snapshot in another time zone */
+    bool is_former;        /* the snapshot that was found is of the former kind */
 };
 
 int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last, struct esdb_error *err) {
@@ -35,6 +36,9 @@ int es_fold_check_no_gap(esdb *db, struct esdb_text stream, uint64_t first, uint
 static bool is_own(void *context, const struct es_snapshot_identity *id) {
     struct search *search = context;
     search->is_replaced |= es_fold_is_replaced_by(search->fold, id);
+    search->is_in_other_zone |= es_fold_is_of_other_zone(search->fold, id->fold, true);
+    if (search->is_in_other_zone && id->fold.at && es_fold_is_without_zone(search->fold, id->fold))
+        return false;
     return es_fold_is_own(search->fold, id);
 }
 

@@ -86,7 +86,7 @@ int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64
 }
 
 static bool is_own_takeover(void *fold, const struct es_snapshot_identity *id) {
-    return id->replaces.at && es_fold_is_own(fold, id);
+    return id->replaces.at && !es_fold_is_without_zone(fold, id->replaces) && es_fold_is_own(fold, id);
 }
 
 static void warn_of_takeover(esdb_fold *f, struct esdb_text stream, struct esdb_text metadata) {
@@ -104,7 +104,7 @@ static void warn_of_takeover(esdb_fold *f, struct esdb_text stream, struct esdb_
     snprintf(
         advice, sizeof advice,
         "if that was the wrong kind, let its fold save again; then run the right former fold with --per-stream, and "
-        "give that state and version to esdb-snapshot save -m %.80s",
+        "give that state and version to esdb-snapshot save -m %.90s",
         ES_SHELL_WORD(pair));
     warn(f, ES_WARN_SAVED_STATE, &what, advice);
 }

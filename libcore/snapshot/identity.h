@@ -7,6 +7,7 @@
 /* The words that follow the program in the signature of a fold. */
 #define ES_SIGNATURE_INIT " init "
 #define ES_SIGNATURE_UPCAST " upcast"
+#define ES_SIGNATURE_ZONE " zone "
 #define ES_SIGNATURE_SKIPS " skip-invalid"
 
 enum es_saver {
