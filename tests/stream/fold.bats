@@ -163,6 +163,17 @@ put() {
     assert_equal "$status" 2
 }
 
+@test "--merge and --finalize-only report a line that they cannot read" {
+    skip_if_variant
+    { printf '{"n":1}\n{"text":"' && head -c 12000000 /dev/zero | tr '\0' x && printf '"}\n{"n":2}\n'; } >states
+    for option in --merge --finalize-only; do
+        run -1 bash -c "ulimit -d 10000 && esdb-fold $option <states"
+        assert_output --partial 'Cannot allocate memory'
+        run -1 esdb-fold $option <.
+        assert_output --partial 'standard input: Is a directory'
+    done
+}
+
 @test "--upto and --as-of" {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
     put b '{}'
