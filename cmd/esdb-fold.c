@@ -80,7 +80,8 @@ static void take_options(struct cmd_fold_request *r) {
     r->options.timeout_ms = (uint32_t)cmd_milliseconds_in("jq-timeout", 1, 86400000, 0, "from 1ms to 24h");
     r->options.flags = cmd_flag("deep", ESDB_FOLD_DEEP) | cmd_flag("no-finalize", ESDB_FOLD_KEEP_TAGS) |
                        cmd_flag("skip-invalid", ESDB_FOLD_SKIP_INVALID) | cmd_flag("per-stream", ESDB_FOLD_PER_STREAM) |
-                       cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) | cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE);
+                       cmd_flag("no-snapshot", ESDB_FOLD_NO_SNAPSHOTS) |
+                       cmd_flag("save-snapshot", ESDB_FOLD_WILL_SAVE) | cmd_flag("no-archive", ESDB_FOLD_NO_ARCHIVES);
     r->query.flags |= cmd_flag("right", ESDB_REVERSE);
     if (cmd_has("upto") && cmd_text("upto")[strspn(cmd_text("upto"), "0123456789")] != '\0')
         cmd_add_usage_note(FMT_TEXT("for the state at a time, use --as-of TIME"));
@@ -121,6 +122,7 @@ static void check(const struct cmd_fold_request *r) {
     if ((kind == ESDB_FOLD_SUM || kind == ESDB_FOLD_COUNT) && cmd_fold_has_fields() && !(flags & ESDB_FOLD_PER_STREAM))
         cmd_usage_error("--sum and --count print one number, which has no members; leave out --fields");
     cmd_refuse_both("right", "save-snapshot");
+    cmd_refuse_both("with-archive", "no-archive");
 }
 
 static void check_named(const struct cmd_fold_request *r) {
@@ -203,7 +205,7 @@ int main(int argc, char **argv) {
         return cmd_finish(status);
     cmd_warn_of_excluded_day(db, NULL, &r.query);
     cmd_check_append_time(db, &r.query);
-    if (r.with_archive) {
+    if (r.where) {
         struct esdb_error err = {0};
         const int rc = cmd_archive_open_for_reader(db, r.where, &r.archive, &err);
         status = cmd_report(rc, &err);

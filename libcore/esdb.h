@@ -381,10 +381,10 @@ ESDB_API int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_
 
 /* Reads what a command needs in one call, for bindings to other languages. *json, to be freed with free(), is an array of
  * the stream's events from from_version on, each as by esdb_event_json(). *version is the version to expect after them,
- * even if the last ones were erased; ESDB_NO_STREAM, with an empty array, if there is no such stream. flags: ESDB_UPCAST.
- * Whatever the cursor of esdb_cursor_resume() would report is an error. ESDB_EINCOMPLETE: from_version is above 0, and
- * the stream exists, but retention, a truncation or a deletion has removed versions from there on. From version 0, a
- * truncation causes only a warning; esdb_aggregate_load() never leaves events out. */
+ * even if the last ones were erased; ESDB_NO_STREAM, with an empty array, if there is no such stream. flags: ESDB_UPCAST,
+ * and ESDB_SEARCH_ARCHIVES, which opens archives only if an event is needed from them. Whatever the cursor of
+ * esdb_cursor_resume() would report is an error. ESDB_EINCOMPLETE: the stream exists, but versions from from_version on
+ * were removed or lost. From version 0, a stream that was deleted and appended to begins after the deletion. */
 ESDB_API int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version, unsigned flags, char **json,
                               int64_t *version, struct esdb_error *err);
 

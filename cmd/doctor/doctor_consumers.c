@@ -107,8 +107,25 @@ static int check_progress(struct doctor *d, const char *name, struct esdb_error 
     return 0;
 }
 
+/* Versions up to 1.5 saved such a state after a warning. Its program is not recorded, so the user has to add that. */
+static int check_beginning(struct doctor *d, const char *name, struct esdb_error *err) {
+    bool began_late;
+    const int rc = es_projection_began_late(d->db, fmt_text(name), &began_late, err);
+    if (rc != 0 || !began_late)
+        return rc;
+    struct doctor_finding f = {.state = DOCTOR_WARNING};
+    f.text = cmd_doctor_text("the projection %s was begun without events that had been removed from the log", name);
+    f.advice = "To keep its state as it is, run it once with --no-snapshot. If the events are archived, rebuild it "
+               "with this command, to which you add the options of its fold:";
+    f.command = cmd_doctor_text("esdb-fold -S %s --name=%s --change", d->store, cmd_doctor_word(name));
+    cmd_doctor_report(d, f);
+    return 0;
+}
+
 static int check_subscription(struct doctor *d, const char *name, struct esdb_error *err) {
-    const int rc = check_progress(d, name, err);
+    int rc = check_progress(d, name, err);
+    if (rc == 0)
+        rc = check_beginning(d, name, err);
     return rc != 0 ? rc : es_check_renamed_types(d->db, fmt_text(name), false, note_former_name, d, err);
 }
 

@@ -13,6 +13,7 @@
 #include "cmd/fold/fold_fields.h"
 #include "cmd/fold/fold_rows.h"
 #include "cmd/process/served.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/time_hints.h"
@@ -20,6 +21,7 @@
 #include "format/text/json.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/fold/fold_archives.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/ops/reader_checks.h"
 
@@ -70,13 +72,13 @@ static int report_skipped(const esdb_fold *fold) {
 
 /* ---- events ---- */
 
-#define STARTS_OVER "--change discards the state and starts over, and leaves out any removed events"
+#define STARTS_OVER "--change discards the state and starts over"
 
 /* For a state that lacks its first events. */
-static const char *other_remedy(const struct cmd_fold_request *r, const esdb_fold *fold) {
+static const char *other_remedy(const struct cmd_fold_request *r) {
     if (r->options.flags & ESDB_FOLD_ALL_EVENTS)
         return "snapshots need the grant snapshot/read; ";
-    return es_fold_archive_advice(fold);
+    return r->options.flags & ESDB_FOLD_NO_ARCHIVES ? "without --no-archive, archived events are included; " : "";
 }
 
 /* A state that lacks events is never saved, so --no-snapshot alone would be refused again. */
@@ -117,11 +119,8 @@ static void offer_former_kinds(const struct cmd_fold_request *r, const esdb_fold
         offer_kind(kind);
 }
 
-static void advise_projection(const struct cmd_fold_request *r, const esdb_fold *fold, int rc,
-                              const struct esdb_error *err) {
-    if (rc == ESDB_EINCOMPLETE)
-        cmd_message("%s" STARTS_OVER, es_fold_archive_advice(fold));
-    else if (rc == ESDB_EUSAGE && err->stream_id[0] && r->keeps_state)
+static void advise_projection(const struct cmd_fold_request *r, int rc, const struct esdb_error *err) {
+    if (rc == ESDB_EUSAGE && err->stream_id[0] && r->keeps_state)
         cmd_message("name the same streams as before; " STARTS_OVER);
     else if (rc == ESDB_EUSAGE && err->stream_id[0])
         cmd_message("use the same options as before, or --keep-state to continue with another program or other "
@@ -148,8 +147,7 @@ static bool note_if_expired(esdb *db, const struct cmd_fold_request *r, const ch
     return true;
 }
 
-static void report_expired(const struct cmd_fold_request *r, const esdb_fold *fold,
-                           const struct expired_streams *expired) {
+static void report_expired(const struct cmd_fold_request *r, const struct expired_streams *expired) {
     if (expired->count == 0)
         return;
     cmd_out_flush(cmd_stdout());
@@ -160,7 +158,7 @@ static void report_expired(const struct cmd_fold_request *r, const esdb_fold *fo
     cmd_message(
         "%sthis folds only the streams that still have events in the log, and so omits states that are kept only "
         "in snapshots or archives; fill in your pattern and options, and give -S to both tools:",
-        other_remedy(r, fold));
+        other_remedy(r));
     cmd_message("%s", "esdb-stream list PATTERN | jq -r 'select(.count > 0).stream_id' | xargs -r -d '\\n' esdb-fold "
                       "OPTIONS --per-stream --literal --");
 }
@@ -185,7 +183,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
             if (!note_if_expired(db, r, err.stream_id, &expired)) {
                 cmd_out_flush(cmd_stdout());
                 cmd_message("%s (%s--no-snapshot%s leaves out the removed events, and folds the rest)", err.text,
-                            other_remedy(r, fold), is_told_to_save(r) ? " without --save-snapshot" : "");
+                            other_remedy(r), is_told_to_save(r) ? " without --save-snapshot" : "");
             }
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
@@ -196,7 +194,7 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (r->save_every > 0 && (rc = esdb_fold_save(fold, db, r->save_every, &err)) < 0)
             break;
     }
-    report_expired(r, fold, &expired);
+    report_expired(r, &expired);
     offer_former_kinds(r, fold);
     if (rc < 0) {
         cmd_out_flush(cmd_stdout());
@@ -279,6 +277,20 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
     return ES_EXIT_INCOMPLETE;
 }
 
+static int open_archives(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return cmd_archive_open_for_reader(db, NULL, out, err);
+}
+
+static void provide_archives(const struct cmd_fold_request *r, esdb_fold *fold) {
+    uint64_t as_of_us;
+    const uint64_t until_us = cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX;
+
+    if (r->archive)
+        esdb_fold_use_archive(fold, r->archive, until_us);
+    else
+        es_fold_open_archives_with(fold, open_archives, until_us);
+}
+
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     struct esdb_error err = {0};
     esdb_fold *fold;
@@ -299,14 +311,15 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (r->keeps_state)
         es_fold_keep_state(fold, fmt_text(r->former_kind));
     esdb_fold_on_progress(fold, show_progress, &r->progress);
-    uint64_t as_of_us;
-    if (r->archive)
-        esdb_fold_use_archive(fold, r->archive, cmd_as_of_time(&as_of_us) ? as_of_us : UINT64_MAX);
+    provide_archives(r, fold);
     rc = fold_all(db, r, fold, &err);
     status = cmd_report(rc, &err);
     if (r->name)
-        advise_projection(r, fold, rc, &err);
-    if (rc != 0) {
+        advise_projection(r, rc, &err);
+    const bool prints_remainder = r->options.flags & ESDB_FOLD_NO_SNAPSHOTS;
+    if (status == 0 && !prints_remainder)
+        status = check_past(db, r, fold);
+    if (status != 0) {
         esdb_fold_close(fold);
         return status;
     }
@@ -316,7 +329,7 @@ int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {
     if (status == ES_EXIT_NOT_FOUND && cmd_has("as-of"))
         cmd_hint_at_times(db, &r->query, true);
     skipped = report_skipped(fold);
-    past = status == 0 || status == ES_EXIT_NOT_FOUND ? check_past(db, r, fold) : 0;
+    past = prints_remainder && (status == 0 || status == ES_EXIT_NOT_FOUND) ? check_past(db, r, fold) : 0;
     esdb_fold_close(fold);
     if (past || status)
         return past ? past : status;

@@ -14,7 +14,7 @@ struct cmd_fold_request {
     bool change, with_archive, keeps_state;
     const char *former_kind; /* the argument of --keep-state; NULL: none */
     const char *where;       /* location of the archives; NULL: the default */
-    esdb_archive *archive;   /* NULL: none */
+    esdb_archive *archive;   /* that location, once it is open */
     bool selects;            /* streams or filters were given */
     struct cmd_progress progress;
 };

@@ -19,9 +19,10 @@ enum esdb_fold_flags {
     ESDB_FOLD_SKIP_INVALID = 2,  /* skip and count events that cannot be folded, upcast or filtered */
     ESDB_FOLD_PER_STREAM = 4,    /* one state per stream instead of one for all events */
     ESDB_FOLD_KEEP_TAGS = 8,     /* ESDB_FOLD_TAGGED: return states with their tags */
-    ESDB_FOLD_NO_SNAPSHOTS = 16, /* do not start from snapshots */
+    ESDB_FOLD_NO_SNAPSHOTS = 16, /* do not start from snapshots, and accept that removed events are left out */
     ESDB_FOLD_WILL_SAVE = 32,    /* esdb_fold_read() fails early (ESDB_EUSAGE) if esdb_fold_save() would */
     ESDB_FOLD_ALL_EVENTS = 64,   /* do not start from snapshots, but still report ESDB_EINCOMPLETE */
+    ESDB_FOLD_NO_ARCHIVES = 128, /* read no archives, and accept that a total lacks the events in them */
 };
 
 struct esdb_fold_options {
@@ -41,14 +42,19 @@ ESDB_API void esdb_fold_close(esdb_fold *f); /* NULL is allowed */
 ESDB_API void esdb_fold_on_progress(esdb_fold *f, void (*fn)(void *context, uint64_t done, uint64_t total),
                                     void *context);
 
-/* Makes esdb_fold_read() and esdb_fold_continue() include the archived events that esdb-read --with-archive shows. `a` is
+/* Makes esdb_fold_read() and esdb_fold_continue() include the archived events that esdb-read shows. `a` is
  * borrowed until then. until_us: omit later ones, for a query whose as_of stands for a time; UINT64_MAX: none. */
 struct esdb_archive;
 ESDB_API void esdb_fold_use_archive(esdb_fold *f, struct esdb_archive *a, uint64_t until_us);
 
+/* The same for the archives that ESDB_SEARCH_ARCHIVES finds. They are opened only if the fold needs an event from them, so
+ * close the fold before the store. Without one of these two calls, a fold that needs archives fails with ESDB_EINCOMPLETE. */
+ESDB_API void esdb_fold_search_archives(esdb_fold *f, uint64_t until_us);
+
 /* Folds the events of a query, in its order. Call it once per fold. A state starts from the latest suitable snapshot if
  * the fold has one state per stream, and the query reads forwards and includes all events of the stream from the first
- * one, up to as_of or to_version. ESDB_EINVALID: the message names the event that cannot be folded; ESDB_ECORRUPT:
+ * one, up to as_of or to_version. ESDB_EINCOMPLETE: selected events were removed or lost; see also esdb_fold_next().
+ * ESDB_EINVALID: the message names the event that cannot be folded; ESDB_ECORRUPT:
  * damaged data, no state; other errors as for cursors and jq. */
 ESDB_API int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
@@ -59,7 +65,7 @@ ESDB_API int esdb_fold_past_is_whole(const esdb_fold *f, esdb *db, const struct 
 /* Continues a projection: one state that is stored under a name, together with its position. Call it instead of
  * esdb_fold_read(). The events are those of a subscription with this name, which is created if there is none, and held
  * during the call; q NULL: the recorded query. `anew` starts over from the first event, with the given query and program;
- * this is automatic once the events that it has passed were erased or undeleted (ESDB_EINCOMPLETE if some of those that it was made
+ * this is automatic once the events that it has passed were erased, deleted or undeleted (ESDB_EINCOMPLETE if some of those that it was made
  * of were removed, and are in no archive that is used). ESDB_ENOTFOUND: no such subscription, and no query; ESDB_EUSAGE with
  * err->stream_id: the selector or the program is not the recorded one; ESDB_ECONFLICT: the subscription is not a
  * projection's; ESDB_EUNAVAILABLE: held by another process for longer than timeout_ms, or events
@@ -83,7 +89,7 @@ struct esdb_fold_result {
 
 /* Returns the states in byte order of stream names, then ESDB_END. ESDB_EINCOMPLETE: the first events of a stream
  * (err->stream_id) were removed and no suitable snapshot covers them; the next call returns the next state. To fold the
- * remaining events anyway, set ESDB_FOLD_NO_SNAPSHOTS; for the effect of init, see esdb-fold(1). */
+ * remaining events anyway, set ESDB_FOLD_NO_SNAPSHOTS. */
 ESDB_API int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err);
 
 /* Saves the last state returned by esdb_fold_next() as a snapshot if at least `every` (>= 1) events were folded since

@@ -128,7 +128,7 @@ void es_fold_clear(esdb_fold *f) {
     f->unnamed_end = 0;
     f->has_summand = false;
     es_buffer_release(&f->offered_kinds);
-    f->archive_advice = NULL;
+    es_fold_release_archives(f);
 }
 
 void esdb_fold_close(esdb_fold *f) {
@@ -460,6 +460,11 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
     if (s->missing) {
         f->next++;
         return lacks_events(f, s, err);
+    }
+    if (s->has_gap) {
+        f->next++;
+        return es_fail_stream(err, ESDB_EINCOMPLETE, es_fold_name(f, s),
+                              "events were lost before the store was salvaged");
     }
     es_buffer_clear(&f->text);
     es_fold_put(&f->text, NULL, f, s, f->flags & ESDB_FOLD_KEEP_TAGS);

@@ -6,7 +6,8 @@
  *   keep_state.h   a changed fold takes over a saved state
  *   fold_signature.c  how a state was made, and which snapshots fit
  *   fold_zone.c    the time zone on which a state depends
- *   fold_warning.c why a result may not be what was asked for
+ *   fold_archives.h   whether a fold reads archives
+ *   fold_warning.c why a result is refused, or may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
  *   fold_reduce.c  jq programs (ESDB_FOLD_REDUCE): natively at first; for libjq, events wait in a window, and the state goes along
@@ -20,6 +21,7 @@
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/fold/fold_archives.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/fold/tagged.h"
 #include "libcore/query/preparer.h"
@@ -59,6 +61,7 @@ struct es_fold_state {
     uint64_t lacks;   /* events of lower versions were removed, and no snapshot has them: there is no state; 0: none */
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
+    bool has_gap;              /* a salvage has lost some of its events: there is no state */
     bool is_taken_over;        /* it began with a snapshot of the former kind */
     bool lacked_zone;          /* it began with a snapshot that depends on a time zone, but does not say on which */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
@@ -72,9 +75,11 @@ struct es_fold_state {
     };
 };
 
-/* Merges archived events with those of a cursor (archive/cursor/archive_fold.c). source NULL: there are none. */
+/* Merges archived events with those of a cursor (archive/cursor/archive_fold.c). All zero: the fold cannot read archives. */
 struct es_fold_archive {
-    void *source;
+    void *source;             /* NULL: none are read */
+    es_archive_opener opener; /* NULL: `source` is borrowed */
+    void (*release)(esdb_archive *source);
     uint64_t until_us;
     int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **cursor,
                 struct esdb_error *err);
@@ -127,12 +132,13 @@ struct esdb_fold {
     char zone[32];         /* the part of its signature that names the time zone; empty: its states depend on none */
     bool is_projection;
     bool accepts_losses;  /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
-    bool advises_options; /* its warnings name options of esdb-fold */
+    bool knows_removals;  /* a projection makes sure by itself that it lacks no removed events */
+    bool has_advised;     /* a refusal has named the way on */
+    bool advises_options; /* its messages name options of esdb-fold */
     uint64_t warned;      /* the set of warnings that it has given */
-    bool keeps_state;     /* this and the next three: see keep_state.h */
+    bool keeps_state;     /* this and the next two: see keep_state.h */
     struct esdb_text former_kind;
     struct es_buffer offered_kinds;
-    const char *archive_advice;
     struct es_buffer states;
     struct es_fold_state *state; /* the contents of that */
     size_t count;
@@ -153,6 +159,11 @@ struct esdb_fold {
 
 static inline bool es_fold_uses_snapshots(const esdb_fold *f) {
     return !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS));
+}
+
+/* Returns whether the cursor of a projection fails if retention has overtaken it. */
+static inline bool es_fold_cursor_reports_removals(const esdb_fold *f) {
+    return f->resumes && !f->archive.source && !f->accepts_losses;
 }
 
 /* The state of a stream, a new one when there is none. UINT32_MAX: no memory. */
@@ -213,10 +224,20 @@ int es_former_snapshot_find(esdb *db, struct esdb_text stream, struct esdb_snaps
 int es_fold_convert(esdb_fold *f, struct esdb_text kind, struct esdb_text state, struct es_buffer *out,
                     struct es_tagged_why *why);
 
-/* Look for ways on: for a stream that has lost its events before a version, and for a query that lacks events. */
+/* Looks for ways on for a stream that has lost its events before a version. */
 int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
                         const struct esdb_query *q, struct esdb_error *err);
-void es_fold_offer_archives(esdb_fold *f, esdb *db, const struct esdb_query *q);
+
+/* ---- fold_archives.c ---- */
+
+/* Opens the archives if the events of `q` that no snapshot covers may be in them. Refuses a fold that would
+ * still lack removed events. names: the streams, if `q` has no patterns. are_lacks_known: each state says by `lacks`
+ * whether it needs removed events, so esdb_fold_next() refuses it alone. */
+int es_fold_provide_events(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct esdb_text *names,
+                           size_t count, bool are_lacks_known, struct esdb_error *err);
+
+/* Closes the archives that the fold has opened. */
+void es_fold_release_archives(esdb_fold *f);
 
 /* ---- fold_zone.c ---- */
 
@@ -264,12 +285,8 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
  * without meeting that doubt. */
 bool es_fold_is_refused(void);
 
-/* The initial state stands for the events of a stream before this version. */
-int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
-                         const struct esdb_query *q, struct esdb_error *err);
-
-/* The projection of this name is given archives, but continues a state that was begun without them. */
-void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name);
+/* Returns ESDB_EINCOMPLETE with the text of `what`, and with the advice if that suits the caller of the fold. */
+int es_fold_refuse(esdb_fold *f, const struct esdb_error *what, const char *advice, struct esdb_error *err);
 
 /* The saved state of this projection began with the initial state whose checksum is `saved`; empty: unknown. Gives a hint if the
  * fold has another. is_kept: that state was continued, and not rebuilt. */
@@ -279,20 +296,22 @@ void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char 
 int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
                            struct esdb_error *err);
 
-/* After a fold that uses no snapshots has read its events: warns if retention or a truncation has removed some in the range of the query. */
-int es_fold_warn_of_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
-
-/* After a fold has read archives: warns if some that it needed were deleted. */
+/* These refuse a fold that lacks events of `q`: because retention or a truncation has removed them, because their archives were
+ * deleted, or because a salvage has left a gap. A state of each stream is refused alone for a gap, by esdb_fold_next(). */
+int es_fold_check_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err);
-
-/* After a fold has read its events: warns if a salvage has left a gap among them. */
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
-/* After a projection has continued from the position `passed`: warns if events were truncated before it could fold them, or
- * if a stream that is in its state has been deleted since. A cursor that resumes reports what retention has removed, but one that
- * reads archives does not, so this then warns of events that no archive has. */
+/* Why a saved state has become wrong, although a rebuild can mend it. */
+struct es_fold_flaw {
+    enum { ES_NO_FLAW, ES_FLAW_DELETED_STREAM, ES_FLAW_REPEATED_COPIES } kind;
+    char stream[FMT_STREAM_NAME_MAX + 1];
+};
+
+/* After a projection has continued from the position `passed`: refuses it if events were removed before it could fold them. Sets
+ * *flaw if a stream that is in its state has been deleted since. */
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
-                            struct esdb_error *err);
+                            struct es_fold_flaw *flaw, struct esdb_error *err);
 
 /* A run of a projection that has continued a saved state. */
 struct es_fold_run {
@@ -301,10 +320,10 @@ struct es_fold_run {
     bool will_save;
 };
 
-/* Warns if a link that it reads has been deleted with its stream since that state was saved, unless another link has taken over
- * exactly where the projection had stopped. */
+/* Refuses it if a link that it reads has been deleted with its stream since that state was saved, unless another link has taken
+ * over exactly where the projection had stopped. If that other link copies all sources again, it sets *flaw instead. */
 int es_fold_check_links(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct es_fold_run *run,
-                        struct esdb_error *err);
+                        struct es_fold_flaw *flaw, struct esdb_error *err);
 
 /* ---- jq ---- */
 

@@ -17,6 +17,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
 #include "libcore/schema/schema_compare.h"
+#include "libcore/store/range_check.h"
 #include "libcore/subscription/subscription.h"
 
 #define LEASE_SLICE_MS 1000
@@ -29,6 +30,10 @@ enum { SAVE_AGAIN = ES_SUB_OVERTAKEN, FOLD_AGAIN };
 static const char after_schema_change[] = "after a schema change";
 static const char *const causes[] = {
     [ES_STALE_BY_UNDELETION] = "after a stream was undeleted", [ES_STALE_BY_ERASURE] = "after an erasure"};
+static const char *const flaws[] = {[ES_FLAW_DELETED_STREAM] = "after a stream was deleted",
+                                    [ES_FLAW_REPEATED_COPIES] = "after a link was created again"};
+
+#define STARTS_OVER "--change --no-snapshot discards the state, and starts over without the removed events"
 
 struct named {
     esdb_fold *fold;
@@ -47,9 +52,10 @@ struct named {
     bool is_new;        /* this call has created the subscription */
     bool is_kept;       /* a saved state was loaded */
     bool is_taken_over; /* it was made with another program, initial state, selector or schemas, so it is saved again */
-    uint64_t schemas_end; /* the schemas that it is continued with are those of the store when it ended here */
-    bool has_copies;      /* that state may include copies of links */
-    const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
+    uint64_t schemas_end;      /* the schemas that it is continued with are those of the store when it ended here */
+    bool has_copies;           /* that state may include copies of links */
+    const char *rebuilds;      /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
+    struct es_fold_flaw *flaw; /* what an earlier try has found wrong with that state; borrowed */
 };
 
 /* ---- the subscription ---- */
@@ -206,10 +212,13 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (rc != 0)
         return rc;
     take_init_checksum(n, e->data);
-    if (stale != ES_NOT_STALE || (schemas_differ && !keeps_state)) {
+    if (stale != ES_NOT_STALE)
+        n->rebuilds = causes[stale];
+    else
+        n->rebuilds = schemas_differ && !keeps_state ? after_schema_change : flaws[n->flaw->kind];
+    if (n->rebuilds) {
         es_buffer_release(&n->made.sources.names);
         n->made = (struct es_projection){.query = n->made.query};
-        n->rebuilds = stale != ES_NOT_STALE ? causes[stale] : after_schema_change;
         return 0;
     }
     n->is_kept = true;
@@ -298,9 +307,10 @@ static int append_alone(struct named *n, struct esdb_error *err) {
     return rc;
 }
 
-static int append_with_record(struct named *n, uint64_t made_since, struct esdb_error *err) {
+static int append_with_record(struct named *n, uint64_t made_since, bool accepts_removals, struct esdb_error *err) {
     struct es_sub_record record = n->sub->record;
     record.made_since = made_since;
+    record.accepts_removals = accepts_removals;
     record.selector = strdup(n->selector);
     if (!record.selector)
         return es_fail(err, -ENOMEM, "%s", n->room);
@@ -320,13 +330,17 @@ static int append_with_record(struct named *n, uint64_t made_since, struct esdb_
 /* Saves state and position in one event. made_since goes into the subscription's record, because an erasure blanks the state. */
 static int save(struct named *n, uint64_t made_since, struct esdb_error *err) {
     const struct es_sub_record *record = &n->sub->record;
+    const bool is_beginning = !n->is_kept && !n->rebuilds; /* it would have been refused without consent */
+    const bool accepts_removals = made_since > 0 && (is_beginning || n->fold->accepts_losses ||
+                                                     record->accepts_removals || record->made_since == 0);
     n->made.position = n->made.passed = n->fold->end;
     n->made.is_unsaved = true;
     if (encode(n, &n->data) < 0)
         return es_fail(err, -ENOMEM, "%s", n->room);
-    if (made_since == record->made_since && strcmp(n->selector, record->selector) == 0)
+    if (made_since == record->made_since && accepts_removals == record->accepts_removals &&
+        strcmp(n->selector, record->selector) == 0)
         return append_alone(n, err);
-    return append_with_record(n, made_since, err);
+    return append_with_record(n, made_since, accepts_removals, err);
 }
 
 /* ---- folding ---- */
@@ -369,48 +383,86 @@ static int find_start(const struct named *n, uint64_t *out, struct esdb_error *e
 
 static int fold_events(struct named *n, struct esdb_error *err) {
     struct esdb_query rest = *n->made.query;
-    struct esdb_error why = {0};
+    struct esdb_error why = {0}, what = {0};
     esdb_fold *f = n->fold;
     rest.from_position = n->made.position;
-    f->resumes = n->is_kept && !f->archive.source; /* see es_fold_check_continued() */
+    f->resumes = n->is_kept;
     int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
     if (rc < 0)
         return rc;
     f->copies = (struct es_fold_copies){note_source, n};
     rc = esdb_fold_read(f, n->db, &rest, &why);
     f->copies = (struct es_fold_copies){0};
-    if (rc == ESDB_EINCOMPLETE)
-        return es_fail_stream(err, rc, n->name, "%s", why.text);
-    return es_pass_on(err, rc, &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    es_fail_stream(&what, rc, n->name, "%s", why.text);
+    if (!f->resumes || f->archive.source)
+        return es_pass_on(err, rc, &what);
+    return es_fold_refuse(f, &what, "--no-snapshot goes on without them", err);
+}
+
+/* The link whose new copies take the place of the earlier ones, or "". */
+static const char *recreated_link(const struct named *n) {
+    return n->flaw->kind == ES_FLAW_REPEATED_COPIES ? n->flaw->stream : "";
+}
+
+/* Returns whether the removed events of the users' streams are known to have had other types than the selected ones. */
+static bool has_lost_only_other_types(const struct named *n, bool reads_archives) {
+    const struct esdb_query *q = n->made.query;
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = reads_archives};
+    return q->type_count > 0 && !es_may_select_system(q) && es_range_check(n->db, q, &check, NULL) == 0;
 }
 
 /* Asked before folding, so that no warning describes a result that never comes. Asked again afterwards, since retention may run
  * until the cursor is open. */
 static int check_rebuilt(struct named *n, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, n->fold->archive.source, &why);
-    const char *way_back =
-        n->fold->advises_options
-            ? "; it keeps its state if you add --keep-state, or undo that change with esdb-schema unregister and "
-              "register"
-            : "; it keeps its state if you undo that change with esdb-schema unregister and register";
-    if (rc == ESDB_EINCOMPLETE)
-        return es_fail_stream(err, rc, n->name, "must be rebuilt %s, but %s%s", n->rebuilds, why.text,
-                              n->rebuilds == after_schema_change ? way_back : "");
-    return es_pass_on(err, rc, &why);
+    esdb_fold *f = n->fold;
+    const bool reads_archives = f->archive.open && !(f->flags & ESDB_FOLD_NO_ARCHIVES);
+    struct esdb_error why = {0}, what = {0};
+    const int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, reads_archives,
+                                             recreated_link(n), &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    if (has_lost_only_other_types(n, reads_archives))
+        return 0;
+    const bool is_of_schemas = n->rebuilds == after_schema_change;
+    const char *advice = is_of_schemas ? "--keep-state keeps it too; " STARTS_OVER : STARTS_OVER;
+    if (f->flags & ESDB_FOLD_NO_ARCHIVES)
+        advice = "without --no-archive, archived events are included; " STARTS_OVER;
+    else if (n->rebuilds == flaws[n->flaw->kind])
+        advice = "--no-snapshot keeps the state as it is; " STARTS_OVER;
+    es_fail_stream(
+        &what, rc, n->name, "must be rebuilt %s, but %s%s", n->rebuilds, why.text,
+        is_of_schemas ? "; it keeps its state if you undo that change with esdb-schema unregister and register" : "");
+    return es_fold_refuse(f, &what, advice, err);
 }
 
-/* Saves a state that was folded from the first event. is_partial: selected events had been truncated. */
+/* Saves a state that was folded from the first event. It remembers the removals up to now if it lacks some of their events, so that
+ * only later ones keep it from being rebuilt. is_partial: selected events had been truncated. */
 static int save_first(struct named *n, bool is_partial, struct esdb_error *err) {
     const esdb_fold *f = n->fold;
-    uint64_t since = n->rebuilds ? n->sub->record.made_since : f->end;
-    if (!is_partial || f->archive.source || f->state[0].snapshot_version >= 0)
-        since = 0;
-    return save(n, since, err);
+    const uint64_t since = n->rebuilds && !recreated_link(n)[0] ? n->sub->record.made_since : f->end;
+    if (is_partial && f->archive.source)
+        is_partial = es_projection_check_whole(n->db, n->made.query, 0, true, "", NULL) == ESDB_EINCOMPLETE;
+    return save(n, is_partial && f->state[0].snapshot_version < 0 ? since : 0, err);
+}
+
+static int check_continued(const struct named *n, bool will_save, struct es_fold_flaw *flaw, struct esdb_error *err) {
+    const struct es_fold_run run = {n->made.position, n->made.passed, n->has_copies, will_save};
+    const int rc = es_fold_check_continued(n->fold, n->db, n->made.query, n->made.passed, flaw, err);
+    return rc == 0 ? es_fold_check_links(n->fold, n->db, n->made.query, &run, flaw, err) : rc;
+}
+
+/* Returns whether this run accepts something at which the next one would stop, unless the state is saved again. */
+static bool has_new_consent(const struct named *n) {
+    struct es_fold_flaw flaw = {0};
+    if (n->sub->record.made_since > 0 && !n->sub->record.accepts_removals)
+        return true;
+    return check_continued(n, false, &flaw, NULL) == ESDB_EINCOMPLETE || flaw.kind != ES_NO_FLAW;
 }
 
 /* Saves a state that was continued. */
-static int save_continued(struct named *n, bool wants_warnings, struct esdb_error *err) {
+static int save_continued(struct named *n, struct esdb_error *err) {
     bool schemas_differ;
     int rc = es_schemas_compare(n->db, n->made.query, n->schemas_end, &schemas_differ, err);
     if (rc != 0)
@@ -418,38 +470,40 @@ static int save_continued(struct named *n, bool wants_warnings, struct esdb_erro
     /* If they have changed since the state was loaded, its new position could hide that from later runs. */
     if (schemas_differ)
         return FOLD_AGAIN;
-    const bool is_due = n->fold->state[0].events > 0 || n->is_taken_over || lacks_count(n);
-    const struct es_fold_run run = {n->made.position, n->made.passed, n->has_copies, is_due};
-    if (wants_warnings)
-        rc = es_fold_check_links(n->fold, n->db, n->made.query, &run, err);
+    const struct es_sub_record *record = &n->sub->record;
+    bool is_due = n->fold->state[0].events > 0 || n->is_taken_over || lacks_count(n);
+    if (n->fold->accepts_losses)
+        is_due = is_due || has_new_consent(n);
+    else
+        rc = check_continued(n, is_due, n->flaw, err);
+    if (rc == 0 && n->flaw->kind != ES_NO_FLAW)
+        return FOLD_AGAIN;
     if (rc != 0 || !is_due || es_fold_is_refused())
         return rc;
-    return save(n, n->sub->record.made_since, err);
+    return save(n, record->made_since, err);
 }
 
 static int go_on(struct named *n, struct esdb_error *err) {
     esdb_fold *f = n->fold;
-    const bool wants_warnings = !(f->flags & ESDB_FOLD_NO_SNAPSHOTS);
-    bool is_partial =
-        !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, NULL) == ESDB_EINCOMPLETE;
+    const bool is_partial =
+        !n->is_kept && es_projection_check_whole(n->db, n->made.query, 0, false, "", NULL) == ESDB_EINCOMPLETE;
     /* A new projection of a stream that has lost its first events needs a snapshot, like any fold of that stream. */
-    if (!is_partial)
+    if (n->is_kept || (n->rebuilds && n->sub->record.accepts_removals))
         f->flags |= ESDB_FOLD_NO_SNAPSHOTS;
+    else if (!is_partial)
+        f->flags |= ESDB_FOLD_ALL_EVENTS;
+    f->knows_removals = n->is_kept || n->rebuilds;
     int rc = is_partial && n->rebuilds ? check_rebuilt(n, err) : 0;
     if (rc == 0)
         rc = fold_events(n, err);
     if (rc == 0 && n->rebuilds)
         rc = check_rebuilt(n, err);
-    if (rc == 0 && n->is_kept && wants_warnings && f->archive.source && n->sub->record.made_since > 0)
-        es_fold_warn_of_unused_archive(f, n->name);
-    if (rc == 0 && n->is_kept && wants_warnings)
-        rc = es_fold_check_continued(f, n->db, n->made.query, n->made.passed, err);
     if (rc < 0 || f->end == UINT64_MAX || f->state[0].missing) /* nothing was ever appended, or there is no state */
         return rc;
     if (es_fold_is_refused())
         return 0;
     struct esdb_subscription_counts counts = {.delivered = f->state[0].events};
-    rc = n->is_kept ? save_continued(n, wants_warnings, err) : save_first(n, is_partial, err);
+    rc = n->is_kept ? save_continued(n, err) : save_first(n, is_partial, err);
     if (rc != 0 || es_fold_is_refused())
         return rc;
     es_fold_hint_at_init(f, n->name, n->saved_init, n->is_kept);
@@ -493,7 +547,8 @@ static int run_first(const struct named *n, bool anew, struct esdb_error *err) {
 
 int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const struct esdb_query *q, bool anew,
                        int timeout_ms, struct esdb_error *err) {
-    struct named n = {.fold = f, .db = db, .name = name};
+    struct es_fold_flaw flaw = {0};
+    struct named n = {.fold = f, .db = db, .name = name, .flaw = &flaw};
     esdb_selector *selector = NULL;
     if (f->flags & ESDB_FOLD_PER_STREAM || f->kind == ESDB_FOLD_STATS)
         return es_fail(err, ESDB_EUSAGE, "a projection has a single state, and cannot compute statistics");
@@ -511,8 +566,6 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
         es_fold_note_zone(f, n.made.query->select);
         rc = n.is_new && n.info.position == n.info.start ? run_first(&n, anew, err) : run(&n, anew, err);
     }
-    if (rc == ESDB_EINCOMPLETE && selector)
-        es_fold_offer_archives(f, db, n.made.query);
     esdb_selector_close(selector);
     free(n.selector);
     esdb_subscription_close(n.sub);

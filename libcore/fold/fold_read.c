@@ -17,30 +17,6 @@
 #include "libcore/query/selected_tombstones.h"
 #include "libcore/snapshot/snapshot.h"
 
-/* ---- snapshots ---- */
-
-/* An initial state stands for the removed events of a stream, unless it is meant as the state before version 0: the result is
- * to be saved, a former state is to be kept, a snapshot was made from such a state, or one would have taken its place. Returns 1 if
- * it does, 0, or an error. */
-static int init_stands_for_removed(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
-                                   const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_snapshot_query wanted = {.max_version = UINT64_MAX, .as_of = q->as_of, .no_state = true};
-    struct esdb_snapshot s;
-    if (!f->init.at || f->flags & ESDB_FOLD_WILL_SAVE || f->former_kind.at)
-        return 0;
-    if (q->flags & ESDB_REVERSE || es_snapshot_check_name(stream, NULL) < 0)
-        return 1;
-    int rc = es_snapshot_find(db, stream, &wanted, es_fold_had_init, NULL, &s, err);
-    if (rc == ESDB_ENOTFOUND && !f->schemas && !f->is_projection && !(f->flags & ESDB_FOLD_ALL_EVENTS)) {
-        wanted.min_version = removed_before - 1;
-        wanted.max_version = q->to_version;
-        rc = es_snapshot_find(db, stream, &wanted, es_fold_fits_plain, f, &s, err);
-    }
-    if (rc == 0)
-        esdb_snapshot_release(&s);
-    return rc == ESDB_ENOTFOUND ? 1 : rc;
-}
-
 /* ---- reading ---- */
 
 #define PROGRESS_EVENTS 512u /* between two calls of what esdb_fold_on_progress() was given */
@@ -86,17 +62,12 @@ static int note_lacking(esdb_fold *f, esdb *db, const struct es_tombstones *tomb
     int rc = fmt_is_link_stream(stream) ? es_stream_find_begin(db, stream, f->end, &begin, err) : 0;
     if (rc < 0 || e->truncated_before <= begin)
         return rc;
-    rc = init_stands_for_removed(f, db, stream, e->truncated_before, q, err);
-    if (rc == 1 && !f->archive.source)
-        return es_fold_warn_of_init(f, db, stream, e->truncated_before, q, err);
-    if (rc != 0)
-        return rc < 0 ? rc : 0;
     uint32_t s = es_fold_state_of(f, stream);
     if (s == UINT32_MAX)
         return es_fail(err, -ENOMEM, "fold");
     uint64_t before = q->to_version < e->truncated_before ? q->to_version + 1 : e->truncated_before;
     f->state[s].lacks = e->truncated_before;
-    f->state[s].missing = f->archive.source ? not_erased(tombstones, stream, begin, before) : UINT64_MAX;
+    f->state[s].missing = not_erased(tombstones, stream, begin, before);
     return 0;
 }
 
@@ -178,17 +149,26 @@ static void name_invalid_event(const esdb_fold *f, esdb *db, char text[sizeof f-
     (void)es_each_event(db, &q, put_stream_first, text, NULL);
 }
 
+static int open_merged(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void **merged,
+                       struct esdb_error *err) {
+    struct esdb_error what = {0};
+    const int rc = f->archive.open(&f->archive, q, stored, merged, &what);
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fold_refuse(f, &what, "--with-archive=WHERE reads the archives in the location WHERE", err);
+    return es_pass_on(err, rc, &what);
+}
+
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *stored;
     void *merged = NULL;
     struct esdb_bookmark from = {.position = q->from_position};
-    int rc = esdb_cursor_resume(db, q, f->resumes ? &from : NULL, 0, &stored, err);
+    int rc = esdb_cursor_resume(db, q, es_fold_cursor_reports_removals(f) ? &from : NULL, 0, &stored, err);
     if (rc < 0)
         return rc;
     if (f->resumes)
         es_format_check_include_earlier(&stored->filter);
     if (f->archive.source)
-        rc = f->archive.open(&f->archive, q, stored, &merged, err);
+        rc = open_merged(f, q, stored, &merged, err);
     if (rc == 0)
         rc = fold_events(f, q, stored, merged, err);
     if (merged)
@@ -202,16 +182,10 @@ static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
 }
 
 static int offer_ways_on(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    bool lacks_state = false;
     int rc = 0;
-    for (const struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++) {
-        if (!s->missing)
-            continue;
-        lacks_state = true;
-        rc = es_fold_offer_kinds(f, db, es_fold_name(f, s), s->lacks, q, err);
-    }
-    if (lacks_state)
-        es_fold_offer_archives(f, db, q);
+    for (const struct es_fold_state *s = f->state; rc == 0 && s < f->state + f->count; s++)
+        if (s->missing)
+            rc = es_fold_offer_kinds(f, db, es_fold_name(f, s), s->lacks, q, err);
     return rc;
 }
 
@@ -288,18 +262,19 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         else
             rc = begin_with_snapshots(f, db, filter, &now, err);
     }
-    if (rc == 0 && needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE))
+    const bool finds_lacks = needs_all && (!(f->flags & ESDB_FOLD_NO_SNAPSHOTS) || f->flags & ESDB_FOLD_WILL_SAVE);
+    if (rc == 0 && finds_lacks)
         rc = find_lacking(f, db, filter, &now, err);
     if (of_one && f->count > 0)
         rest.from_version = f->state[0].begin > q->from_version ? f->state[0].begin : q->from_version;
+    if (rc == 0)
+        rc = es_fold_provide_events(f, db, &rest, names, count, finds_lacks, err);
     if (rc == 0 && rest.from_version <= rest.to_version)
         rc = read_events(f, db, &rest, err);
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
     if (rc == 0 && takes_streams_whole && f->count > 0)
         rc = count_erased_after(f, db, filter, q->to_version, err);
-    if (rc == 0 && !needs_all && !f->resumes && !(f->flags & ESDB_FOLD_NO_SNAPSHOTS))
-        rc = es_fold_warn_of_removals(f, db, &now, err);
     if (rc == 0 && !f->accepts_losses && f->archive.source)
         rc = es_fold_check_archives(f, &now, err);
     if (rc == 0 && !f->accepts_losses)
@@ -352,13 +327,9 @@ int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *er
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
     /* After a change, a stream that is still whole needs a snapshot of the new kind too, before a scavenge trusts the old one. */
     const bool is_urgent = s->is_taken_over || s->was_replaced || (f->former_kind.at && s->snapshot_version < 0);
-    if (s->version < 0 || (s->events < every && !is_urgent) || es_fold_is_refused())
+    if (s->missing || s->has_gap || s->version < 0 || (s->events < every && !is_urgent) || es_fold_is_refused())
         return ESDB_END;
-    /* A snapshot would hide a gap from later folds. */
-    int rc = f->accepts_losses ? 0 : es_fold_check_no_gap(db, es_fold_name(f, s), s->begin, (uint64_t)s->version, err);
-    if (rc != 0)
-        return rc;
-    rc = es_fold_describe(f, s, &metadata);
+    int rc = es_fold_describe(f, s, &metadata);
     es_fold_put(&text, NULL, f, s, true);
     struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
                                          .state = es_buffer_text(&text),

@@ -1,13 +1,11 @@
-/* fold_warning.c: results that are a fair answer for some users and a wrong one for others, which the fold cannot tell apart. */
+/* fold_warning.c: why a result is refused, or may not be what was asked for. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "format/system_streams.h"
-#include "libcore/archive/locations/locations.h"
 #include "libcore/base/advice.h"
-#include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/filter/union.h"
@@ -20,11 +18,11 @@
 #include "libcore/link/recreated.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/projection.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/store/range_check.h"
 
 #define IF_INTENDED "if that is intended, add --no-snapshot"
-#define LEAVES_OUT ", which leaves out all removed events"
 #define ADVICE_ROOM ES_ADVICE_ROOM
 
 /* A fold of many streams gives each warning only for the first. */
@@ -42,48 +40,24 @@ bool es_fold_is_refused(void) {
     return es_audience_check(es_audience(), NULL) != 0;
 }
 
+/* The advice matters more than the end of a long text. */
+static int refuse_with(const struct esdb_error *what, const char *advice, struct esdb_error *err) {
+    if (!err)
+        return ESDB_EINCOMPLETE;
+    es_pass_on(err, ESDB_EINCOMPLETE, what);
+    const size_t len = strnlen(err->text, sizeof err->text - sizeof " ()" - strlen(advice));
+    snprintf(err->text + len, sizeof err->text - len, " (%s)", advice);
+    return ESDB_EINCOMPLETE;
+}
+
+int es_fold_refuse(esdb_fold *f, const struct esdb_error *what, const char *advice, struct esdb_error *err) {
+    if (!f->advises_options || f->has_advised)
+        return es_pass_on(err, ESDB_EINCOMPLETE, what);
+    f->has_advised = err != NULL;
+    return refuse_with(what, ES_ADVICE(advice), err);
+}
+
 /* ---- where a state begins ---- */
-
-/* Adds the kinds of snapshot that the fold could take over to the text of a warning, and returns the advice on them. */
-static const char *name_offered_kinds(esdb_fold *f, struct esdb_error *what) {
-    const char *before = "; there are snapshots of the kind ";
-    if (f->offered_kinds.len == 0)
-        return "";
-    for (ES_EACH(es_former_kind, kind, f->offered_kinds)) {
-        const char *word = ES_SHELL_WORD(kind->name);
-        const size_t len = strlen(what->text);
-        if (len + strlen(before) + strlen(word) < sizeof what->text)
-            snprintf(what->text + len, sizeof what->text - len, "%s%.200s", before, word);
-        before = " and ";
-    }
-    return "if this fold has changed, --keep-state=KIND continues from its former kind; ";
-}
-
-static int warn_of_beginning(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t removed_before,
-                             enum es_warning w, struct esdb_error *what, const char *other_advice,
-                             struct esdb_error *err) {
-    char advice[ADVICE_ROOM];
-    if (f->warned & ES_WARNING_BIT(w))
-        return 0;
-    if (removed_before > 0 && !f->is_projection) {
-        const int rc = es_fold_offer_kinds(f, db, fmt_text(what->stream_id), removed_before, q, err);
-        if (rc < 0)
-            return rc;
-    }
-    snprintf(advice, sizeof advice, "%s%s", name_offered_kinds(f, what), other_advice);
-    es_buffer_clear(&f->offered_kinds); /* a refusal lists only those of the streams that it concerns */
-    warn(f, w, what, advice);
-    return 0;
-}
-
-int es_fold_warn_of_init(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_t removed_before,
-                         const struct esdb_query *q, struct esdb_error *err) {
-    struct esdb_error what = {0};
-    es_fail_stream(&what, ESDB_EINCOMPLETE, stream,
-                   "events before version %" PRIu64 " were removed; the initial state takes their place",
-                   removed_before);
-    return warn_of_beginning(f, db, q, removed_before, ES_WARN_REMOVED_EVENTS, &what, IF_INTENDED LEAVES_OUT, err);
-}
 
 static bool is_own_takeover(void *fold, const struct es_snapshot_identity *id) {
     return id->replaces.at && !es_fold_is_without_zone(fold, id->replaces) && es_fold_is_own(fold, id);
@@ -123,62 +97,44 @@ int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, cons
     return 0;
 }
 
-void es_fold_warn_of_unused_archive(esdb_fold *f, struct esdb_text name) {
-    struct esdb_error what = {0};
-    es_fail_stream(
-        &what, ESDB_EINCOMPLETE, name,
-        "the saved state was computed without events that had been removed, and archives do not add them to it");
-    warn(f, ES_WARN_SAVED_STATE, &what,
-         "--change --with-archive starts over, and leaves out removed events that no archive has; " IF_INTENDED);
-}
-
 void es_fold_hint_at_init(const esdb_fold *f, struct esdb_text name, const char *saved, bool is_kept) {
     char own[ES_FOLD_CHECKSUM_ROOM];
     es_fold_init_checksum(f, own);
     if (!saved[0] || strcmp(saved, own) == 0)
         return;
     if (!is_kept)
-        es_hint(
-            "%.*s: the state was rebuilt from a different initial state than before; %s", (int)name.len, name.at,
-            ES_ADVICE("to start from the earlier one, use --change --init JSON, which leaves out any removed events"));
+        es_hint("%.*s: the state was rebuilt from a different initial state than before; %s", (int)name.len, name.at,
+                ES_ADVICE("to start from the earlier one, use --change --init JSON"));
     else if (f->given_init.len > 0)
         es_hint("%.*s: the saved state began with a different initial state, so %s", (int)name.len, name.at,
-                ES_ADVICE("--init has no effect; --change discards the state and starts over, and leaves out any "
-                          "removed events"));
+                ES_ADVICE("--init has no effect; --change discards the state and starts over"));
 }
 
 /* ---- events that are missing ---- */
 
-/* A projection takes no range, and keeps its state unless it is told to start over. With --log-time, a later --since does not
- * help, since the logged times of removed events are unknown. */
-static void advise_on_removal(const esdb_fold *f, esdb *db, const struct esdb_query *q,
-                              const struct es_range_check *check, char advice[ADVICE_ROOM]) {
-    const bool is_searched = check->found != ES_ARCHIVED_ELSEWHERE || !es_locations_need_naming(db);
-    char archive[128] = "";
-    if (check->found != ES_NOT_ARCHIVED)
-        snprintf(archive, sizeof archive, "%s--with-archive%s %sincludes archived events%s%s; ",
-                 f->is_projection ? "--change " : "", is_searched ? "" : "=WHERE",
-                 f->is_projection ? "starts over and " : "", is_searched ? "" : " from the location WHERE",
-                 f->is_projection ? ", but no other removed ones" : "");
-    snprintf(advice, ADVICE_ROOM, "%s%s--no-snapshot accepts that removed events are left out", archive,
-             f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ");
-}
-
-static int warn_of_range(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_range_check check,
-                         struct esdb_error *err) {
-    struct esdb_error what = {0};
+/* A projection takes no range. With --log-time, a later --since does not help, since the logged times of removed events are
+ * unknown. */
+static int refuse_removal(esdb_fold *f, const struct esdb_query *q, const struct esdb_error *what,
+                          struct esdb_error *err) {
     char advice[ADVICE_ROOM];
-    const int rc = es_range_check(db, q, &check, &what);
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &what);
-    advise_on_removal(f, db, q, &check, advice);
-    warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
-    return 0;
+    if (!f->advises_options)
+        return refuse_with(what, "ESDB_FOLD_NO_SNAPSHOTS, or snapshot=False in Python, accepts that", err);
+    snprintf(advice, sizeof advice, "%s--no-snapshot accepts that removed events are left out",
+             f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ");
+    return es_fold_refuse(f, what, advice, err);
 }
 
-int es_fold_warn_of_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = f->archive.source != NULL};
-    return warn_of_range(f, db, q, check, err);
+static int check_range(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es_range_check check,
+                       struct esdb_error *err) {
+    struct esdb_error what = {0};
+    const int rc = es_range_check(db, q, &check, &what);
+    return rc == ESDB_EINCOMPLETE ? refuse_removal(f, q, &what, err) : es_pass_on(err, rc, &what);
+}
+
+int es_fold_check_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED,
+                                         .reads_archives = f->archive.source || f->flags & ESDB_FOLD_NO_ARCHIVES};
+    return check_range(f, db, q, check, err);
 }
 
 static uint64_t first_needed(const void *fold, struct esdb_text stream) {
@@ -188,7 +144,6 @@ static uint64_t first_needed(const void *fold, struct esdb_text stream) {
 int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
     struct esdb_query then = *q;
-    char advice[ADVICE_ROOM];
     for (size_t i = 0; i < f->count; i++)
         if (f->state[i].missing > 0) /* the fold fails for the same reason */
             return 0;
@@ -196,11 +151,26 @@ int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb
         then.until_us = f->archive.until_us;
     const int rc =
         f->archive.check_deleted(f->archive.source, &then, &(struct es_needed_versions){first_needed, f}, &what);
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &what);
-    advise_on_removal(f, NULL, q, &(struct es_range_check){.found = ES_NOT_ARCHIVED}, advice);
-    warn(f, ES_WARN_REMOVED_EVENTS, &what, advice);
-    return 0;
+    return rc == ESDB_EINCOMPLETE ? refuse_removal(f, q, &what, err) : es_pass_on(err, rc, &what);
+}
+
+/* Returns 1 if a state has a gap, 0, or an error. */
+static int mark_gaps(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    int marked = 0;
+    for (struct es_fold_state *s = f->state; s < f->state + f->count; s++) {
+        const struct esdb_text stream = es_fold_name(f, s);
+        struct esdb_query one = *q;
+        struct esdb_error why = {0};
+        one.flags = (one.flags & ~(unsigned)(ESDB_ALL | ESDB_REGEX)) | ESDB_LITERAL;
+        one.streams = &stream;
+        one.stream_count = 1;
+        const int rc = es_lost_versions_check(db, &one, (struct es_needed_versions){first_needed, f}, &why);
+        if (rc < 0 && rc != ESDB_EINCOMPLETE)
+            return es_pass_on(err, rc, &why);
+        s->has_gap = rc == ESDB_EINCOMPLETE;
+        marked |= s->has_gap;
+    }
+    return marked;
 }
 
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
@@ -208,18 +178,24 @@ int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, str
     int rc = es_lost_versions_check(db, q, (struct es_needed_versions){first_needed, f}, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    warn(f, ES_WARN_LOST_EVENTS, &what,
-         f->savable && !f->is_projection ? "the result covers only the remaining events; " IF_INTENDED LEAVES_OUT
-                                         : "the result covers only the remaining events; " IF_INTENDED);
-    return 0;
+    rc = f->one ? 0 : mark_gaps(f, db, q, err);
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    return es_fold_refuse(f, &what, "--no-snapshot accepts that lost and removed events are left out", err);
 }
 
 /* ---- streams that were deleted after a projection had folded them ---- */
+
+static void note_flaw(struct es_fold_flaw *flaw, int kind, struct esdb_text stream) {
+    flaw->kind = kind;
+    snprintf(flaw->stream, sizeof flaw->stream, "%.*s", (int)stream.len, stream.at);
+}
 
 struct deletion_search {
     esdb *db;
     struct es_stream_filter streams;
     const struct esdb_query *range;
+    struct es_fold_flaw *flaw;
 };
 
 /* Returns whether the filters of a projection may have let an event of the stream pass before the range. `last`: the
@@ -247,7 +223,7 @@ static int check_deletion(void *context, const struct esdb_event *e, struct esdb
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_stream_tombstones then, now;
     int64_t last = -1;
-    if (!es_stream_filter_wants(&search->streams, stream))
+    if (search->flaw->kind != ES_NO_FLAW || !es_stream_filter_wants(&search->streams, stream))
         return 0;
     int rc = es_tombstones_of(search->db, stream, search->range->from_position, &then, err);
     if (rc == 0)
@@ -257,47 +233,47 @@ static int check_deletion(void *context, const struct esdb_event *e, struct esdb
     if (rc < 0 || now.deleted_before <= then.deleted_before || last < 0 ||
         !may_have_folded(search, stream, (uint64_t)last))
         return rc;
-    return es_fail_stream(err, ESDB_EINCOMPLETE, stream,
-                          "was deleted, but the projection's state still includes its events");
-}
-
-static int warn_of_deletions(esdb_fold *f, esdb *db, const struct esdb_query *range, struct esdb_error *err) {
-    struct deletion_search search = {.db = db, .range = range};
-    struct esdb_error what = {0};
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* it reads the events of earlier runs */
-    int rc = es_stream_filter_init(&search.streams, range, &what);
-    if (rc == 0) {
-        rc = es_range_each_tombstone(db, range, FMT_TOMBSTONE_DELETED, check_deletion, &search, &what);
-        es_stream_filter_release(&search.streams);
-    }
-    es_audience_swap(user);
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &what);
-    warn(f, ES_WARN_SAVED_STATE, &what,
-         "--change rebuilds the state without them, and also leaves out any events that were removed from other "
-         "streams; "
-         "to keep the state as it is, add --no-snapshot");
+    note_flaw(search->flaw, ES_FLAW_DELETED_STREAM, stream);
     return 0;
 }
 
+static int find_deletion(esdb *db, const struct esdb_query *range, struct es_fold_flaw *flaw, struct esdb_error *err) {
+    struct deletion_search search = {.db = db, .range = range, .flaw = flaw};
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* it reads the events of earlier runs */
+    int rc = es_stream_filter_init(&search.streams, range, err);
+    if (rc == 0) {
+        rc = es_range_each_tombstone(db, range, FMT_TOMBSTONE_DELETED, check_deletion, &search, err);
+        es_stream_filter_release(&search.streams);
+    }
+    es_audience_swap(user);
+    return rc;
+}
+
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,
-                            struct esdb_error *err) {
-    const struct es_range_check check = {
-        .reason = ESDB_LACK_REMOVED, .reads_archives = !f->resumes, .only_truncations = f->resumes};
+                            struct es_fold_flaw *flaw, struct esdb_error *err) {
+    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED,
+                                         .reads_archives = f->archive.source != NULL,
+                                         .only_truncations = es_fold_cursor_reports_removals(f)};
     struct esdb_query range = *q;
     range.from_position = passed;
     range.as_of = f->end - 1;
-    const int rc = warn_of_range(f, db, &range, check, err);
-    return rc < 0 ? rc : warn_of_deletions(f, db, &range, err);
+    const int rc = check_range(f, db, &range, check, err);
+    return rc < 0 ? rc : find_deletion(db, &range, flaw, err);
 }
 
 /* ---- links that were deleted with their copies while a projection read them ---- */
 
 #define LINK_ADVICE "create the link again with an earlier --from; " IF_INTENDED
 
+/* Returns whether the copies of this link can take the place of all earlier ones. A link reads no archives. */
+static bool copies_all_sources(const esdb_link *l) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+    return l->record.start == 0 && es_range_check(l->db, esdb_selector_query(l->selector), &check, NULL) == 0;
+}
+
 /* A gap or a repetition does no harm until the state is saved, and later runs could not tell of it after that. */
-static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_query *q, const struct es_fold_run *run,
-                        struct esdb_error *err) {
+static int judge_link(esdb_fold *f, const esdb_link *l, const struct esdb_query *q, const struct es_fold_run *run,
+                      struct es_fold_flaw *flaw, struct esdb_error *err) {
     const bool has_gap = es_link_exists(l) && l->checkpoint.leaves_gap;
     const bool may_repeat = es_link_exists(l) && es_link_may_repeat(l);
     const char *effect = NULL,
@@ -314,6 +290,8 @@ static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_quer
     } else if (run->will_save && has_gap) {
         effect = "was created again, and the projection misses events that the earlier link had not copied";
         advice = LINK_ADVICE;
+    } else if (run->will_save && run->has_copies && may_repeat && copies_all_sources(l)) {
+        note_flaw(flaw, ES_FLAW_REPEATED_COPIES, l->stream[ES_LINK_COPIES]);
     } else if (run->will_save && run->has_copies && may_repeat) {
         effect = "was created again, so the projection may count its sources twice";
     } else if (run->will_save && run->has_copies && !es_link_exists(l)) {
@@ -322,12 +300,11 @@ static int warn_of_link(esdb_fold *f, const esdb_link *l, const struct esdb_quer
     if (!effect)
         return 0;
     es_fail_stream(&what, ESDB_EINCOMPLETE, l->stream[ES_LINK_COPIES], "%s", effect);
-    warn(f, ES_WARN_SAVED_STATE, &what, advice);
-    return 0;
+    return es_fold_refuse(f, &what, advice, err);
 }
 
 static int check_link(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_query *q,
-                      const struct es_fold_run *run, struct esdb_error *err) {
+                      const struct es_fold_run *run, struct es_fold_flaw *flaw, struct esdb_error *err) {
     esdb_link *l;
     uint64_t earlier_begin, begin;
     int rc = es_stream_find_begin(db, stream, run->saved, &earlier_begin, err);
@@ -338,23 +315,16 @@ static int check_link(esdb_fold *f, esdb *db, struct esdb_text stream, const str
     rc = es_link_load(db, fmt_name_after(stream, FMT_LINK_PREFIX), &l, err);
     if (rc != 0)
         return rc;
-    rc = warn_of_link(f, l, q, run, err);
+    rc = judge_link(f, l, q, run, flaw, err);
     esdb_link_close(l);
     return rc;
 }
 
-static bool may_select_copies(const struct esdb_query *q) {
-    bool may = q->flags & ESDB_WITH_SYSTEM;
-    for (size_t i = 0; i < q->stream_count; i++)
-        may |= fmt_is_system(q->streams[i]);
-    return may;
-}
-
 int es_fold_check_links(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct es_fold_run *run,
-                        struct esdb_error *err) {
+                        struct es_fold_flaw *flaw, struct esdb_error *err) {
     struct esdb_text *streams;
     size_t count;
-    if (!run->has_copies && !may_select_copies(q))
+    if (!run->has_copies && !es_may_select_system(q))
         return 0;
     int rc = es_stream_names(db, FMT_TEXT(FMT_LINK_DEFINITION_PREFIX), &streams, &count, err);
     if (rc < 0)
@@ -365,7 +335,7 @@ int es_fold_check_links(esdb_fold *f, esdb *db, const struct esdb_query *q, cons
         const struct esdb_text copies = fmt_name_join(room, FMT_LINK_PREFIX, name);
         rc = es_find_selected_stream(q, copies, err);
         if (rc == 0)
-            rc = check_link(f, db, copies, q, run, err);
+            rc = check_link(f, db, copies, q, run, flaw, err);
     }
     free(streams);
     return rc < 0 ? rc : 0;

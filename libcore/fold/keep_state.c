@@ -6,11 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "libcore/archive/locations/locations.h"
 #include "libcore/base/each.h"
 #include "libcore/fold/fold.h"
 #include "libcore/snapshot/snapshot.h"
-#include "libcore/store/range_check.h"
 
 void es_fold_keep_state(esdb_fold *f, struct esdb_text kind) {
     f->keeps_state = true;
@@ -230,20 +228,6 @@ int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_
     return rc;
 }
 
-void es_fold_offer_archives(esdb_fold *f, esdb *db, const struct esdb_query *q) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
-    if (!f->advises_options || f->archive.source || es_range_check(db, q, &check, NULL) != ESDB_EINCOMPLETE)
-        return;
-    if (check.found == ES_ARCHIVED_ELSEWHERE && es_locations_need_naming(db))
-        f->archive_advice = "--with-archive=WHERE includes archived events from the location WHERE; ";
-    else
-        f->archive_advice = "--with-archive includes archived events; ";
-}
-
 const struct es_buffer *es_fold_former_kinds(const esdb_fold *f) {
     return &f->offered_kinds;
-}
-
-const char *es_fold_archive_advice(const esdb_fold *f) {
-    return f->archive_advice ? f->archive_advice : "";
 }

@@ -30,8 +30,7 @@ struct es_former_kind {
 };
 
 /* After a fold with es_fold_advise_options() has found that events are missing: the kinds that it could take over (struct
- * es_former_kind), and the advice on archives, which is empty if there are none and otherwise ends with "; ". */
+ * es_former_kind). */
 const struct es_buffer *es_fold_former_kinds(const esdb_fold *f);
-const char *es_fold_archive_advice(const esdb_fold *f);
 
 #endif

@@ -20,9 +20,9 @@ const struct es_option es_fold_how_options[] = {
      .other_names = "--each --by-stream --group-by --by --with-version --show-version"},
     {0, "absent", "JSON", "the state of a stream that does not exist, at version -1; else exit 4", .flags = ES_REMOTE,
      .rest_help = "the state of a stream that does not exist", .other_names = "--default"},
-    {0, "with-archive", "[WHERE]", "include archived events, from a directory, exec:CMD or file:URL",
-     .flags = ES_BARE_BY_ADDRESS | ES_REST | ES_BY_TOOL,
-     .rest_help = "include archived events, from the directories that the server knows"},
+    {0, "with-archive", "[WHERE]", "read archives (the default); WHERE: a directory, exec:CMD or file:URL",
+     .flags = ES_BARE_BY_ADDRESS | ES_REST | ES_BY_TOOL, .rest_help = "include archived events, which is the default"},
+    {0, "no-archive", NULL, "read only the log, and leave out archived events", .flags = ES_REMOTE},
     {0, "exit-status", NULL, "exit with status 4 if there was nothing to fold", .flags = ES_REMOTE,
      .rest_help = "404 if there was nothing to fold"},
     {0, "seen", "FILE", "record in FILE what was read, for esdb-append --seen", .flags = ES_ON_CLIENT | ES_ONCE},
@@ -62,8 +62,8 @@ const struct es_option es_fold_snapshot_options[] = {
     {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot",
      .flags = ES_REMOTE | ES_REQUIRED, .rest_help = "save the state if at least N events came after the last snapshot",
      .rest_argument = "N", .other_names = "--snapshot --cache"},
-    {0, "no-snapshot", NULL, "ignore snapshots and fold all events", .flags = ES_REMOTE,
-     .rest_help = "fold all events, from the first one on", .other_names = "--no-cache --from-scratch"},
+    {0, "no-snapshot", NULL, "ignore snapshots, and accept that removed events are left out", .flags = ES_REMOTE,
+     .rest_help = "fold all events that are left, from the first one on", .other_names = "--no-cache --from-scratch"},
     {0},
 };
 

@@ -1,6 +1,7 @@
 #include "libcore/query/projection.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -11,6 +12,7 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/forgotten_streams.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 #include "libcore/query/selected_tombstones.h"
 
 /* ---- sources ---- */
@@ -54,7 +56,7 @@ int es_sources_add(struct es_sources *s, const struct esdb_event *e) {
     return 0;
 }
 
-static bool may_select_system(const struct esdb_query *q) {
+bool es_may_select_system(const struct esdb_query *q) {
     bool may = q->flags & ESDB_WITH_SYSTEM;
     for (size_t i = 0; i < q->stream_count; i++)
         may |= fmt_is_system(q->streams[i]);
@@ -67,7 +69,7 @@ int es_sources_read(struct es_sources *s, struct esdb_text data, const struct es
     char name[FMT_STREAM_ID_MAX];
     int rc = 0;
     if (!list.at || list.at[0] != '[') {
-        s->is_any = may_select_system(q);
+        s->is_any = es_may_select_system(q);
         return 0;
     }
     fmt_json_walk_init(&w, list);
@@ -219,6 +221,28 @@ int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, 
 
 /* ---- whether it can be made again ---- */
 
+static int fail_as_removed(struct esdb_text stream, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINCOMPLETE, "older events of %.*s were removed", (int)stream.len, stream.at);
+}
+
+static int require_archived(void *unused, const struct es_removal *r, struct esdb_error *err) {
+    (void)unused;
+    return r->archived ? 0 : fail_as_removed(r->stream, err);
+}
+
+/* Fails if retention has removed one of the versions from `first` on without archiving it. */
+static int check_archived(esdb *db, struct esdb_text stream, uint64_t first, struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&stream, 0);
+    struct es_stream_filter filter;
+    q.from_version = first;
+    int rc = es_stream_filter_init(&filter, &q, err);
+    if (rc < 0)
+        return rc;
+    rc = es_removals_each(db, &filter, &q, 0, UINT64_MAX, require_archived, NULL, err);
+    es_stream_filter_release(&filter);
+    return rc;
+}
+
 static int check_stream_whole(esdb *db, struct esdb_text stream, uint64_t since, bool with_archive,
                               struct esdb_error *err) {
     struct es_stream_tombstones then, now;
@@ -227,14 +251,16 @@ static int check_stream_whole(esdb *db, struct esdb_text stream, uint64_t since,
         rc = es_tombstones_of(db, stream, UINT64_MAX, &now, err);
     if (rc < 0)
         return rc;
-    uint64_t first = with_archive ? now.archived_from : now.truncated_before;
-    if (first <= then.truncated_before || first <= now.deleted_before)
+    const uint64_t needed = MAX(then.truncated_before, now.deleted_before);
+    if (now.truncated_before <= needed)
         return 0;
-    return es_fail(err, ESDB_EINCOMPLETE, "older events of %.*s were removed", (int)stream.len, stream.at);
+    if (!with_archive || now.archived_from > needed)
+        return fail_as_removed(stream, err);
+    return check_archived(db, stream, needed, err);
 }
 
 int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,
-                              struct esdb_error *err) {
+                              const char *excepted, struct esdb_error *err) {
     struct es_stream_filter filter;
     struct es_tombstones *tombstones = NULL;
     int rc = es_stream_filter_init(&filter, q, err);
@@ -246,7 +272,7 @@ int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t sin
         if (!e->name_len || e->truncated_before <= e->deleted_before || e->first_version == UINT64_MAX)
             continue;
         struct esdb_text stream = es_tombstones_name(tombstones, e);
-        if (es_stream_filter_wants(&filter, stream))
+        if (es_stream_filter_wants(&filter, stream) && !fmt_text_is(stream, excepted))
             rc = check_stream_whole(db, stream, since, with_archive, err);
     }
     es_tombstones_close(tombstones);

@@ -16,6 +16,9 @@ struct es_sources {
     bool is_any;
 };
 
+/* Returns whether the query may select copies, or other events of system streams. */
+bool es_may_select_system(const struct esdb_query *q);
+
 /* Notes the source of an event, if it is a copy. 0 or -ENOMEM, here and below. */
 int es_sources_add(struct es_sources *s, const struct esdb_event *e);
 /* Adds those of a saved state, whose selector is q. */
@@ -50,8 +53,8 @@ enum es_stale {
     ES_STALE_BY_ERASURE, /* or permanent deletion: the state must not be kept */
 };
 
-/* Finds out whether the events that the projection has passed have changed since. Deleting or truncating a stream is
- * no change: a state outlives its events. Schemas are compared separately (schema_compare.h). */
+/* Finds out whether the events that the projection has passed have changed since. Truncating a stream is
+ * no change: a state outlives its events. A run looks for deleted streams by itself, and compares schemas (schema_compare.h). */
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
 
 /* Sets *out if the data of a state that was saved at that time gives ES_STALE_BY_ERASURE. */
@@ -60,9 +63,9 @@ int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, 
 /* Sets *out if retention has removed events that the projection has yet to fold. */
 int es_projection_is_overtaken(esdb *db, const struct es_projection *p, bool *out, struct esdb_error *err);
 
-/* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and are hidden
- * in archives too. */
+/* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and were not
+ * archived, or are hidden there too. excepted: a stream that does not count; "": none. */
 int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,
-                              struct esdb_error *err);
+                              const char *excepted, struct esdb_error *err);
 
 #endif

@@ -84,8 +84,9 @@ const char *es_few_streams_print(const struct es_few_streams *f, char out[ES_WAR
 const char *es_name_saver(struct esdb_text fold, char out[ES_SAVER_ROOM]);
 const char *es_advise_on_unfit(struct esdb_text fold, char out[ES_WARNING_ROOM]);
 
-#define ES_REBUILD_ADVICE \
-    "If the events are archived, run it once with --with-archive. Otherwise, --change starts over without them."
+#define ES_REBUILD_ADVICE                                                                    \
+    "If the events are archived, run it once; --with-archive=WHERE names another location. " \
+    "Otherwise, --change --no-snapshot starts over without them."
 
 /* Remembers the saved states that need the events. */
 void es_needs_note(struct es_needs *n, const struct es_loss *loss);

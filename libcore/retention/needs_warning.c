@@ -52,7 +52,7 @@ const char *es_advise_on_unfit(struct esdb_text fold, char out[ES_WARNING_ROOM])
                  "save a new snapshot");
     else
         snprintf(out, ES_WARNING_ROOM,
-                 "run it once with --save-snapshot, and with --with-archive if the events are archived, or else with "
+                 "run it once with --save-snapshot and, unless the events are archived, with "
                  "--keep-state=%s",
                  ES_SHELL_TEXT(kind));
     return out;
@@ -99,7 +99,7 @@ void es_needs_note(struct es_needs *n, const struct es_loss *loss) {
 
 static void warn_of_snapshot(const struct noted *s, const char *streams, bool is_dry_run) {
     const char *advice = "if they are archived, save a new one from the archives with the program that saved the old "
-                         "one (for esdb-fold, use --with-archive --save-snapshot)";
+                         "one (for esdb-fold, use --save-snapshot)";
     char saver[ES_SAVER_ROOM];
     es_name_saver(s->need.name, saver);
     if (s->is_erased)

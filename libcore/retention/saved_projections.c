@@ -8,11 +8,14 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/archive/archive.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/schema/schema_compare.h"
+#include "libcore/store/range_check.h"
 #include "libcore/subscription/subscription.h"
 
 static void release(struct es_saved_projection *p) {
@@ -79,6 +82,7 @@ static int load(esdb *db, struct esdb_text name, bool has_had_state, struct es_s
     if (rc == 0) {
         p->made.query = esdb_selector_query(p->selector);
         p->made_since = sub->record.made_since;
+        p->accepts_removals = sub->record.accepts_removals;
         rc = read_state(sub, p, err);
     }
     if (rc == 0)
@@ -115,15 +119,37 @@ void es_saved_projections_release(struct es_buffer *all) {
     es_buffer_release(all);
 }
 
+/* Returns whether a run would find all that was archived of the events from this position on. */
+static bool finds_archives(esdb *db, const struct es_saved_projection *p, uint64_t from_position) {
+    struct esdb_query q = *p->made.query;
+    esdb_archive *a;
+    q.from_position = from_position;
+    if (esdb_archive_open(db, NULL, ESDB_SEARCH_ARCHIVES, &a, NULL) != 0)
+        return false;
+    const bool finds = es_archive_check_deleted(a, &q, &(struct es_needed_versions){0}, NULL) == 0 &&
+                       esdb_archive_is_whole(a, &q, NULL) == 0;
+    esdb_archive_close(a);
+    return finds;
+}
+
+static bool can_catch_up_from_archives(esdb *db, const struct es_saved_projection *p) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true};
+    struct esdb_query unread = *p->made.query;
+    unread.from_position = p->made.passed;
+    return es_range_check(db, &unread, &check, NULL) == 0 && finds_archives(db, p, p->made.passed);
+}
+
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err) {
     struct esdb_error why = {0};
     if (p->is_checked)
         return 0;
-    const int rc = es_projection_check_whole(db, p->made.query, p->made_since, false, &why);
+    const int rc = es_projection_check_whole(db, p->made.query, p->made_since, false, "", &why);
     if (rc != 0 && rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
     p->is_checked = true;
-    p->lacks_events = rc == ESDB_EINCOMPLETE;
+    p->lacks_events =
+        rc == ESDB_EINCOMPLETE &&
+        (es_projection_check_whole(db, p->made.query, p->made_since, true, "", NULL) != 0 || !finds_archives(db, p, 0));
     return 0;
 }
 
@@ -135,7 +161,25 @@ int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct
         return rc < 0 ? rc : 0;
     rc = p.must_rebuild ? es_saved_projection_check(db, &p, err)
                         : es_projection_is_overtaken(db, &p.made, &p.lacks_events, err);
-    *out = p.lacks_events;
+    *out = p.lacks_events && (p.must_rebuild || !can_catch_up_from_archives(db, &p));
     release(&p);
     return rc;
+}
+
+int es_projection_began_late(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+    struct esdb_error why = {0};
+    struct es_saved_projection p;
+    int rc = load(db, name, false, &p, err);
+    *out = false;
+    if (rc != 0)
+        return rc < 0 ? rc : 0;
+    if (p.made_since > 0 && !p.accepts_removals) {
+        struct esdb_query then = *p.made.query;
+        then.as_of = p.made_since - 1;
+        rc = es_range_check(db, &then, &check, &why);
+    }
+    release(&p);
+    *out = rc == ESDB_EINCOMPLETE;
+    return *out ? 0 : es_pass_on(err, rc, &why);
 }

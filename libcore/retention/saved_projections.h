@@ -12,7 +12,8 @@ struct es_saved_projection {
     esdb_selector *selector;
     struct es_stream_filter streams;
     struct es_projection made; /* position 0: its state is gone */
-    uint64_t made_since;       /* as in struct es_sub_record */
+    uint64_t made_since;       /* this and the next: as in struct es_sub_record */
+    bool accepts_removals;
     bool must_rebuild;
     bool has_had_state;            /* known although the state is gone */
     bool is_checked, lacks_events; /* see es_saved_projection_check() */
@@ -22,11 +23,14 @@ struct es_saved_projection {
 int es_saved_projections_load(esdb *db, struct es_buffer *out, struct esdb_error *err);
 void es_saved_projections_release(struct es_buffer *all);
 
-/* Sets p->lacks_events if the log no longer has all the events that its state was made from. */
+/* Sets p->lacks_events if the log and the archives no longer have all the events that its state was made from. */
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err);
 
 /* Sets *out if the subscription is a projection that lacks events, either to go on or to be rebuilt. The caller knows
  * that it has had a state, of which a restore can leave no sign. */
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err);
+
+/* Sets *out if the subscription is a projection that was begun without its first events, and nobody has accepted that. */
+int es_projection_began_late(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err);
 
 #endif

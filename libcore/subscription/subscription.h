@@ -76,6 +76,7 @@ struct es_sub_record {
     uint64_t checked; /* of that event, for partitions without one */
     uint32_t parts;   /* 0: whole */
     bool group;
+    bool accepts_removals; /* the user has accepted what made_since says; versions up to 1.5 did not ask */
     enum es_sub_owner owner;
     enum es_park_mode park;
     uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */

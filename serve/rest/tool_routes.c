@@ -68,7 +68,8 @@ static void list_streams(struct http_request *r) {
 #define FOLDING                                                                                                        \
     HTTP_FOLD, HTTP_SOME(es_fold_instead_options, "stats"), HTTP_SOME(es_fold_how_options, "right per-stream absent"), \
         HTTP_SOME(es_fold_snapshot_options, "upto no-snapshot"), HTTP_TABLE, FRESH
-#define READING HTTP_FILTERS, HTTP_TIMES, HTTP_SOME(es_fold_how_options, "with-archive"), HTTP_ALL(sv_seen_parameters)
+#define READING \
+    HTTP_FILTERS, HTTP_TIMES, HTTP_SOME(es_fold_how_options, "with-archive no-archive"), HTTP_ALL(sv_seen_parameters)
 #define SAVING HTTP_SOME(es_fold_snapshot_options, "save-snapshot"), HTTP_ALL(es_upcast_options)
 
 static void fold(struct http_request *r) {

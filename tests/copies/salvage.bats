@@ -153,15 +153,16 @@ is_sound() {
     is_sound again
 }
 
-@test "a fold warns if a salvage has left a gap among its events" {
+@test "a fold is refused if a salvage has left a gap among its events" {
     spoil shop '"n502."'
     mv shop damaged
     run -9 esdb-backup restore -q --salvage damaged shop
     for selection in s-2 --all 's-* -t T' 's-2 --name p'; do
         read -ra words <<<"$selection"
         run_split esdb-fold "${words[@]}" --count true
-        assert_regex "$status $stderr" '^0 esdb-fold: warning: s-2: version 100 was lost .*--no-snapshot'
+        assert_regex "$status $stderr" '^9 esdb-fold: (p: )?s-2: version 100 was lost .*--no-snapshot'
     done
+    esdb-fold s-2 --name p --count true --no-snapshot
     run -9 esdb-read s-2 --as-of pos:600
     esdb-scavenge -q --erase "$(esdb-read s-3 --versions 7 --jq .event_id -R)"
     esdb-stream delete s-4
@@ -178,7 +179,7 @@ is_sound() {
     run -9 esdb-backup restore -q --salvage damaged shop
     for _ in 1 2; do
         run_split esdb-fold 's-*' --per-stream --reduce '. + 1' --save-snapshot
-        assert_regex "$status $stderr" '^0 esdb-fold: warning: s-2: version 100 was lost'
+        assert_regex "$status $stderr" '^9 esdb-fold: s-2: events were lost'
     done
     esdb-snapshot load s-3
     esdb-fold s-2 --reduce '. + 1' --save-snapshot --no-snapshot

@@ -152,8 +152,8 @@ class Fold:
 
     def command(self, model: Model) -> Command:
         if self.stream:
-            return Command(("esdb-fold", "--", self.stream))
-        return Command(("esdb-fold", "--no-snapshot", *self.selection.options(model), *self.selection.operands()))
+            return Command(("esdb-fold", "--no-archive", "--", self.stream))
+        return Command(("esdb-fold", "--no-archive", "--no-snapshot", *self.selection.options(model), *self.selection.operands()))
 
     def expected(self, model: Model) -> Answer:
         if self.stream:

@@ -206,7 +206,7 @@ class SaveState:
     stream: str
 
     def command(self, model: Model) -> Command:
-        return Command(("esdb-fold", "--save-snapshot", "--", self.stream))
+        return Command(("esdb-fold", "--no-archive", "--save-snapshot", "--", self.stream))
 
     def status(self, model: Model) -> int:
         return folded(model, self.stream)[1]

@@ -185,8 +185,8 @@ assert_nowhere() {
     esdb-stream set --link l --max-count 1
     esdb-scavenge -q --archive
     assert_nowhere walrus
-    run -9 fold l
-    assert_fold 89 l --with-archive --save-snapshot
+    run -9 fold l --no-archive
+    assert_fold 89 l --save-snapshot
     assert_fold 89 l
 }
 

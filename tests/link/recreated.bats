@@ -142,20 +142,26 @@ copy_and_fold() {
     assert_equal "$(delivered mailer --strict), $(total), $(cat err)" '3, 6, '
 }
 
-@test "a projection warns before it counts sources twice, and a strict one keeps its state" {
+@test "a projection is rebuilt from a link that copies all its sources again" {
     copy_and_fold
-    esdb-fold --name lenient '$link:*' --sum .data.n
     esdb-link delete --with-stream l
-    esdb-link create l s --jq .
+    esdb-link create l s --jq "$TENFOLD"
     assert_equal "$(total)" 3
     esdb-link run --once
+    assert_equal "$(total), $(total)" '30, 30'
+}
+
+@test "a projection keeps its state if a new link repeats only some of its sources" {
+    copy_and_fold
+    esdb-stream truncate s --before 1
+    esdb-link delete --with-stream l
+    run -9 esdb-link create l s --jq .
+    esdb-link run --once
     for _ in 1 2; do
-        run -9 total
+        run -9 esdb-fold --name total --sum .data.n
         assert_output --regexp 'may count its sources twice.*--change'
     done
-    assert_equal "$(esdb-read '$fold:total' --count), $(total --change), $(total)" '1, 3, 3'
-    run -0 esdb-fold --name lenient --sum .data.n
-    assert_output --partial 'may count its sources twice'
+    assert_equal "$(esdb-read '$fold:total' --count), $(total --change), $(total)" '1, 2, 2'
 }
 
 @test "a running subscription is named before it has saved its checkpoint" {

@@ -145,8 +145,8 @@ def test_an_erasure_takes_the_snapshot_that_stood_for_archived_events(store, tmp
     tool(store, f'esdb-scavenge -q --keep 3 --archive={elsewhere} a')
     assert state(store.load_aggregate('a', archive='exec:false')) == [0, 1, 2, 3, 4]
     tool(store, f'esdb-scavenge -q --erase e2 --archive={elsewhere}')
-    assert raises(Incomplete, store.load_aggregate, 'a', skip_erased=True).match('^a: version 0 was removed by retention')
-    assert state(store.load_aggregate('a', skip_erased=True, archive=True)) == [0, 1, 3, 4]
+    assert raises(Incomplete, store.load_aggregate, 'a', skip_erased=True, archive=False).match('^a: version 0 was removed by retention')
+    assert state(store.load_aggregate('a', skip_erased=True)) == [0, 1, 3, 4]
     assert raises(Incomplete, store.load_aggregate, 'a', archive=elsewhere).match('^a: version 2 was erased')
     save(store, store.load_aggregate('a', skip_erased=True, archive=elsewhere))
     assert state(store.load_aggregate('a')) == [0, 1, 3, 4]

@@ -24,13 +24,14 @@ def test_a_fold_takes_the_snapshot_of_a_program_only_if_that_names_the_fold(esdb
     assert caplog.text == ''
 
 
-def test_a_filtered_fold_warns_of_removed_events(esdb_store, caplog):
+def test_a_filtered_fold_is_refused_for_removed_events(esdb_store, caplog):
     esdb_store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2)))
     assert esdb_store.fold(Query('s', types='T')).value == {'n': 3}
     assert caplog.text == ''
     subprocess.run(['esdb-scavenge', '-S', esdb_store.path, '-q', '--no-require-snapshot', '--before-version', '1', 's'], check=True)
-    assert esdb_store.fold(Query('s', types='T')).value == {'n': 2}
-    assert 'retention has removed events' in caplog.text
+    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('retention has removed events.*snapshot=False')
+    assert esdb_store.fold(Query('s', types='T'), snapshot=False).value == {'n': 2}
+    assert caplog.text == ''
 
 
 def test_seen_warns_of_removed_events_that_no_snapshot_covers(esdb_store, caplog):
@@ -50,11 +51,12 @@ def test_seen_warns_of_removed_events_that_no_snapshot_covers(esdb_store, caplog
     assert 'a decision may be wrong' in caplog.text
 
 
-def test_a_filtered_fold_warns_of_truncated_events(esdb_store, caplog):
+def test_a_filtered_fold_is_refused_for_truncated_events(esdb_store, caplog):
     esdb_store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2)))
     subprocess.run(['esdb-stream', 'truncate', '-S', esdb_store.path, '--before', '1', 's'], check=True)
-    assert esdb_store.fold(Query('s', types='T')).value == {'n': 2}
-    assert 'before version 1 were truncated' in caplog.text
+    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('before version 1 were truncated.*snapshot=False')
+    assert esdb_store.fold(Query('s', types='T'), snapshot=False).value == {'n': 2}
+    assert caplog.text == ''
 
 
 def test_as_of_tells_of_removed_events_only_if_the_reader_passes_them(tmp_path, caplog):
@@ -75,7 +77,7 @@ def test_as_of_tells_of_removed_events_only_if_the_reader_passes_them(tmp_path, 
         assert 'may not be the first event' in caplog.text
 
 
-def test_load_warns_of_a_gap_that_a_salvage_has_left(tmp_path, caplog):
+def test_load_is_refused_for_a_gap_that_a_salvage_has_left(tmp_path, caplog):
     subprocess.run(['esdb-init', tmp_path / 'bad'], check=True)
     with Store(tmp_path / 'bad') as store:
         for text in 'first', 'MARK', 'last':
@@ -86,8 +88,27 @@ def test_load_warns_of_a_gap_that_a_salvage_has_left(tmp_path, caplog):
     with Store(tmp_path / 'saved') as store:
         assert len(store.load('s', from_version=2)[0]) == 1
         assert caplog.text == ''
+        assert raises(Incomplete, store.load, 's').match('s: version 1 was lost')
+    with Store(tmp_path / 'saved', no_warn='lost-events') as store:
         assert len(store.load('s')[0]) == 2
-        assert 's: version 1 was lost' in caplog.text
+
+
+def test_load_and_folds_read_archives_only_if_they_need_them(esdb_store, tmp_path):
+    store, cold, away = esdb_store, tmp_path / 'cold', tmp_path / 'away'
+    store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2, 4)))
+    subprocess.run(['esdb-scavenge', '-S', store.path, '-q', '--no-require-snapshot', f'--archive={cold}', '--keep', '1', 's'], check=True)
+    typed = Query('s', types='T')
+    assert [event.version for event in store.load('s')[0]] == [0, 1, 2]
+    assert [event.version for event in store.load('s', from_version=1)[0]] == [1, 2]
+    assert store.fold('s').value == store.fold(typed).value == {'n': 7}
+    assert store.fold(typed, archive=False).value == {'n': 4}
+    raises(Incomplete, store.fold, 's', archive=False)
+    assert raises(Incomplete, store.load, 's', archive=False).match('from_version=2')
+    cold.rename(away)
+    for needs_archives in store.load, store.load_aggregate, store.fold:
+        raises(Incomplete, needs_archives, 's')
+    assert len(store.load('s', from_version=2)[0]) == 1
+    assert store.fold('s', archive=away, save_every=1).value == store.fold('s').value == {'n': 7}
 
 
 def test_the_same_day_for_since_and_until_fails_if_it_leaves_out_an_event(esdb_store):

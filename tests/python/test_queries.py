@@ -114,7 +114,7 @@ def test_changing_a_subscription(store):
 def test_removed_events_are_not_left_out_silently(store, caplog):
     store.erase('e3')
     tool(store, 'esdb-scavenge -q --keep 2 --no-require-snapshot --archive a')
-    assert raises(libesdb.Incomplete, store.load, 'a', from_version=1).value.stream_id == 'a'
+    assert raises(libesdb.Incomplete, store.load, 'a', from_version=1, archive=False).value.stream_id == 'a'
     assert positions(store.load('a', from_version=2)[0]) == [4, 6]
     assert positions(store.load('b')[0]) == [1, 5, 7]
     assert positions(store.load('b', from_version=1)[0]) == [5, 7]
@@ -124,8 +124,7 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     assert caplog.text == ''
     assert positions(store.read('a', from_version=1)) == [4, 6]
     assert 'retention removed' in caplog.text
-    assert positions(store.load('a')[0]) == [4, 6]
-    assert 'a: loaded without the events before version 2' in caplog.text
+    assert positions(store.load('a')[0]) == [0, 2, 4, 6]
     past = store.read(Query('a', as_of=5))
     raises(libesdb.Incomplete, list, past)
     assert list(past) == []
@@ -167,7 +166,11 @@ def test_loading_after_a_snapshot_notices_a_removal_by_hand(store, removal, caus
     new = store.append('a', NewEvent('T')).position
     for version in 1, 3:
         assert raises(libesdb.Incomplete, store.load, 'a', from_version=version).match(f'^a: .*{cause}')
-    assert positions(store.load('a')[0]) == positions(store.load('a', from_version=4)[0]) == [new]
+    assert positions(store.load('a', from_version=4)[0]) == [new]
+    if cause == 'deleted':
+        assert positions(store.load('a')[0]) == [new]
+    else:
+        raises(libesdb.Incomplete, store.load, 'a')
     raises(libesdb.Conflict, store.append, 'a', NewEvent('T'), seen=seen)
     store.delete('a')
     assert store.load('a', from_version=1) == ([], libesdb.NO_STREAM)

@@ -11,10 +11,8 @@ TIMED = {'log_time': '.data.time', 'since': '2024-01-01'}
 DOUBTS = [
     ('missing-time', lambda store: list(store.read(Query('web', **TIMED)))),
     ('unparsed-lines', lambda store: list(store.read(Query('text', parse='took <ms>')))),
-    ('removed-events', lambda store: store.load('old')),
     ('removed-events', lambda store: store.seen('old')),
     ('removed-events', lambda store: store.read('old', from_version=1).close()),
-    ('removed-events', lambda store: store.fold(Query('old', types='T'))),
     ('rounded-number', lambda store: store.load('long')),
     ('rounded-number', lambda store: next(store.follow('long'))),
 ]
@@ -137,7 +135,7 @@ def test_readers_keep_their_counts_apart(path, caplog):
 
 def test_a_warning_is_logged_by_the_thread_that_caused_it(path, caplog):
     with Store(path) as lenient, Store(path, strict=True) as strict:
-        thread = threading.Thread(target=lambda: [lenient.load('old') for _ in range(200)])
+        thread = threading.Thread(target=lambda: [lenient.load('long') for _ in range(200)])
         thread.start()
         while thread.is_alive():
             strict.load('web')

@@ -44,50 +44,58 @@ truncated_ledger() {
 
 TRUNCATED='account: events before version 2 were truncated'
 
-@test "a sum warns if its range reaches truncated events" {
+# refuses TEXT COMMAND…: a fold prints no state, and names the option that accepts the loss.
+refuses() {
+    run_split "${@:2}"
+    assert_equal "$status: $output" '9: '
+    assert_regex "$stderr" "$1.*--no-snapshot"
+}
+
+@test "a sum is refused if its range reaches truncated events" {
     truncated_ledger
-    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n
-    warns 3 "$TRUNCATED" esdb-fold --all --count true
-    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n --since @1700000010
+    refuses "$TRUNCATED" esdb-fold account --sum .data.n
+    refuses "$TRUNCATED" esdb-fold --all --count true
+    refuses "$TRUNCATED" esdb-fold account --sum .data.n --since @1700000010
     answers 7 esdb-fold account --sum .data.n --since @1700000011
     answers 0 esdb-fold account --sum .data.n --until @1600000000
     answers 17 esdb-fold account --sum .data.n --as-of 3
     answers 7 esdb-fold account --sum .data.n --no-snapshot
     answers 1 esdb-fold other --sum .data.n
     esdb-scavenge -q --all --before-version 0
-    warns 7 "$TRUNCATED" esdb-fold account --sum .data.n
+    refuses "$TRUNCATED" esdb-fold account --sum .data.n
     answers 2 esdb-fold account --sum .data.n --since @1700000021
     esdb-stream delete account
     put account '{"n":3}'
     answers 3 esdb-fold account --sum .data.n
 }
 
-@test "a sum over truncated events warns by address and over HTTP" {
+@test "a sum over truncated events is refused by address and over HTTP" {
     truncated_ledger
     start_server
-    warns 7 "$TRUNCATED" esdb-fold -S "$URL" account --sum .data.n
+    refuses "$TRUNCATED" esdb-fold -S "$URL" account --sum .data.n
     answers 7 esdb-fold -S "$URL" account --sum .data.n --no-snapshot
-    expect 200 GET '/state/account?sum=.data.n'
-    assert_regex "$(header Esdb-Message)" "$TRUNCATED"
+    expect 409 GET '/state/account?sum=.data.n'
     expect 200 GET '/state/account?sum=.data.n&no-snapshot=true'
     assert_equal "$(header Esdb-Message)" ''
 }
 
-@test "a projection warns of events that were removed before it folded them" {
+@test "a projection is refused if events were removed before it folded them" {
     truncated_ledger
-    warns 7 "$TRUNCATED" esdb-fold --name total account --sum .data.n
+    refuses "$TRUNCATED" esdb-fold --name total account --sum .data.n
+    answers 7 esdb-fold --name total account --sum .data.n --no-snapshot
     esdb-stream truncate --before 4 account
     answers 7 esdb-fold --name total --sum .data.n
     put account '{"n":10}' '{"n":20}'
     esdb-stream truncate --before 5 account
-    warns 27 'before version 5 were truncated' esdb-fold --name total --sum .data.n
+    refuses 'before version 5 were truncated' esdb-fold --name total --sum .data.n
+    answers 27 esdb-fold --name total --sum .data.n --no-snapshot
     put other '{"n":2}'
     esdb-scavenge -q --no-require-snapshot --before-version 1 other
-    warns 2 'retention has removed' esdb-fold --name late other --sum .data.n
+    refuses 'retention has removed' esdb-fold --name late other --sum .data.n
     answers 2 esdb-fold --name meant other --sum .data.n --no-snapshot
 }
 
-@test "a projection warns when a stream in its state is deleted" {
+@test "a projection is rebuilt when a stream in its state is deleted" {
     put a-1 '{"n":1}'
     put a-2 '{"n":2}'
     put b '{"n":4}'
@@ -99,8 +107,7 @@ TRUNCATED='account: events before version 2 were truncated'
     esdb-stream undelete a-2
     answers 3 esdb-fold --name total --sum .data.n
     esdb-stream delete a-1
-    warns 3 'a-1: was deleted, but .*--change' esdb-fold --name total --sum .data.n
-    answers 2 esdb-fold --name total --sum .data.n --change
+    answers 2 esdb-fold --name total --sum .data.n
     answers 3 esdb-fold --name meant --sum .data.n --no-snapshot
 }
 

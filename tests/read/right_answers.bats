@@ -165,6 +165,13 @@ put_times() {
     done
 }
 
+# refuses TEXT COMMAND…
+refuses() {
+    run_split "${@:2}"
+    assert_equal "$status: $output" '9: '
+    assert_regex "$stderr" "$1"
+}
+
 ledger() {
     printf '{"event_type":"T","epoch_us":%s000000,"data":{"n":%s,"at":%s}}\n' \
         1700000000 100 1700000000 1700000010 -90 1700000010 1700000020 5 1700000020 | esdb-append -q --preserve account-a
@@ -172,27 +179,25 @@ ledger() {
     esdb-scavenge -q --no-require-snapshot --before-version 2 "$@" account-a
 }
 
-@test "a fold without snapshots warns if its range reaches events that retention has removed" {
+@test "a fold without snapshots is refused if its range reaches events that retention has removed" {
     local removed='account-a: retention has removed events in the selected range'
-    ledger --archive
-    warns 5 "$removed.*--with-archive" esdb-fold account-a --sum .data.n
-    warns 2 "$removed" esdb-fold --all --count true
-    warns 5 "$removed" esdb-fold account-a -t T --reduce '. + $event.data.n'
-    warns 5 "$removed" esdb-fold account-a --sum .data.n --since @1700000010
+    ledger
+    refuses "$removed.*--no-snapshot" esdb-fold account-a --sum .data.n
+    refuses "$removed" esdb-fold --all --count true
+    refuses "$removed" esdb-fold account-a -t T --reduce '. + $event.data.n'
+    refuses "$removed" esdb-fold account-a --sum .data.n --since @1700000010
     answers 5 esdb-fold account-a --sum .data.n --since @1700000011
     answers 5 esdb-fold account-a --sum .data.n --since @1700000011 --log-time .data.at
-    answers 15 esdb-fold account-a --sum .data.n --with-archive
     answers 1 esdb-fold other --sum .data.n
     answers 5 esdb-fold account-a -t T --reduce '. + $event.data.n' --no-snapshot
     start_server
-    warns 5 "$removed" esdb-fold -S "$URL" account-a --sum .data.n
-    expect 200 GET '/state/account-a?sum=.data.n'
-    assert_regex "$(header Esdb-Message)" "$removed"
+    refuses "$removed" esdb-fold -S "$URL" account-a --sum .data.n
+    expect 409 GET '/state/account-a?sum=.data.n'
 }
 
 @test "archives do not make up for events that were removed without one, and deleted events are not missed" {
     ledger
-    warns 5 'retention has removed .*\(--since' esdb-fold account-a --sum .data.n --with-archive
+    refuses 'retention has removed .*\(--since' esdb-fold account-a --sum .data.n --with-archive
     esdb-stream delete account-a
     put account-a '{"n":7}'
     answers 7 esdb-fold account-a --sum .data.n
@@ -234,26 +239,10 @@ ledger() {
 
 # ---- advice ----
 
-@test "the advice of a sum's warning needs no location for a directory outside the store" {
-    ledger --archive=cold
-    warns 5 '\(--with-archive includes' esdb-fold account-a --sum .data.n
-    answers 15 esdb-fold account-a --sum .data.n --with-archive
-}
-
-@test "the advice of a new projection's warning gives the whole sum" {
-    ledger --archive
-    warns 5 '\(--change --with-archive starts over[^;]*; --no-snapshot' esdb-fold --name p account-a --sum .data.n
-    warns 5 'p: the saved state was computed without .*--change' esdb-fold --name p --sum .data.n --with-archive
-    answers 5 esdb-fold --name p --sum .data.n --with-archive --no-snapshot
-    answers 15 esdb-fold --name p --sum .data.n --change --with-archive
-    answers 15 esdb-fold --name p --sum .data.n --with-archive
-    answers 5 esdb-fold --name q account-a --sum .data.n --no-snapshot
-}
-
 @test "a fold with a filter cannot tell whether removed events would have passed it" {
     ledger
     esdb-append -q -t Sale -d n=7 sales
-    warns 7 'may be incomplete.*--no-snapshot' esdb-fold --all -t Sale --sum .data.n
+    refuses 'may be incomplete.*--no-snapshot' esdb-fold --all -t Sale --sum .data.n
     answers 7 esdb-fold --all -t Sale --sum .data.n --no-snapshot
     answers 7 esdb-fold sales -t Sale --sum .data.n
 }

@@ -113,14 +113,14 @@ files() {
     assert_equal "$(files)" ''
 }
 
-@test "a fold warns if its range reaches deleted archives" {
+@test "a fold is refused if its range reaches deleted archives" {
     days 10 a
     nights {1..10}
     esdb-archive delete -q --before @2500 a
     run -9 esdb-fold a --with-archive --sum .data --strict
-    assert_output --regexp 'deleted with their archives.*\[removed-events\]'
-    run -0 esdb-fold --all --with-archive --sum .data --name total
-    assert_output --partial '[removed-events]'
+    assert_output --regexp 'deleted with their archives.*--no-snapshot'
+    run -9 esdb-fold --all --sum .data --name total
+    assert_output --partial 'deleted with their archives'
     run -0 esdb-fold a --with-archive --sum .data --strict --since @2500
     run -0 esdb-fold a --with-archive --sum .data --strict --no-snapshot
     esdb-archive delete a/8-9.archive

@@ -70,7 +70,7 @@ load counted
     put a 1 1500
     scavenge --archive --keep 10 a
     run -0 esdb-backup restore --to pos:1499 s t
-    run -9 esdb-fold -S t a
+    run -9 esdb-fold -S t a --no-archive
     assert_equal "$(esdb-fold -S t a --with-archive=s/archive)" '{"n":1500}'
     esdb-verify -q t
 }
@@ -106,16 +106,16 @@ overtake() {
     assert_equal "$status $output" '0 '
 }
 
-@test "a projection that retention has overtaken exits with 9, and continues from archives" {
+@test "a projection that retention has overtaken continues from archives, and exits with 9 without them" {
     put a 1 5
     esdb-fold --name f --all
     esdb-fold --name typed --all -t U
     put a 6 20
     esdb-fold --name typed
     scavenge --archive --keep 1 --ignore-subscriptions a
-    run -9 esdb-fold --name f
+    run -9 esdb-fold --name f --no-archive
     assert_output --partial 'f: a: retention removed events up to version 18'
-    assert_equal "$(esdb-fold --name f --with-archive)" '{"n":20}'
+    assert_equal "$(esdb-fold --name f)" '{"n":20}'
     assert_equal "$(esdb-fold --name f)" '{"n":20}'
     esdb-fold --name typed
 }

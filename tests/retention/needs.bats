@@ -33,16 +33,22 @@ outlive_events() {
     run -9 total
     run esdb-doctor
     assert_output --partial 'the projection total must be rebuilt'
-    assert_equal "$(total --change)" 4
+    assert_equal "$(total --change --no-snapshot)" 4
     run esdb-doctor
     refute_output --partial 'must be rebuilt'
 }
 
-@test "a permanent deletion names the projection too, and archives rebuild it" {
-    outlive_events --archive
-    warns 'a2: the projection total cannot go on.*--with-archive' esdb-stream delete --hard --confirm=a2 a2
+@test "a permanent deletion names the projection too" {
+    outlive_events
+    warns 'a2: the projection total cannot go on' esdb-stream delete --hard --confirm=a2 a2
     run -9 total
-    assert_equal "$(total --with-archive) $(total)" '4 4'
+}
+
+@test "an erasure is silent about a projection that archives rebuild" {
+    outlive_events --archive
+    assert_empty_stderr esdb-stream delete --hard --confirm=a2 a2
+    run -9 total --no-archive
+    assert_equal "$(total) $(total --no-archive)" '4 4'
 }
 
 @test "an erasure is silent about projections that keep their state, can be rebuilt or are gone" {
@@ -75,8 +81,8 @@ outlive_events() {
     assert_empty_stderr scavenge --ignore-subscriptions --archive --keep 1 a
     put a 7 9
     warns 'a: the projection total cannot go on' scavenge --ignore-subscriptions --archive --keep 1 a
-    run -9 total
-    assert_equal "$(total --with-archive)" 9
+    run -9 total --no-archive
+    assert_equal "$(total)" 9
 }
 
 @test "a scavenge names a fold whose snapshot is left behind, once for all streams" {
@@ -91,9 +97,9 @@ outlive_events() {
     count --save-snapshot a2
     warns 'a1: the fold "jq .*" can no longer .* version 1 ' esdb-scavenge --archive --keep 3 'a*'
     assert_empty_stderr esdb-scavenge --archive --keep 2 'a*'
-    run -9 count a1
-    count --with-archive --save-snapshot a1
-    assert_equal "$(count a1)" 6
+    run -9 count --no-archive a1
+    count --save-snapshot a1
+    assert_equal "$(count --no-archive a1)" 6
 }
 
 @test "a truncation by hand names a fold that it leaves behind" {

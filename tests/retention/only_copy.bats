@@ -272,7 +272,7 @@ purge() {
     scavenge --keep 1 a1
     esdb-stream delete a2
     put a1 4 4
-    esdb-fold --name total
+    esdb-fold --name total --no-snapshot
     warns 'a2: projection total cannot go on' esdb-stream undelete a2
     run -9 esdb-fold --name total
 }

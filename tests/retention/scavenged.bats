@@ -122,7 +122,7 @@ position_time() {
     assert_equal "$output" '{"stream_id":"b","version":299,"events":300,"state":300}'
     assert_equal "$(esdb-fold --no-snapshot --reduce '. + 1' a)" 200
     assert_equal "$(esdb-fold --no-snapshot --init 100 --reduce '. + 1' a)" 300
-    assert_equal "$(esdb-fold --count true a)" 200
+    assert_equal "$(esdb-fold --no-snapshot --count true a)" 200
     esdb-fold a >/dev/null
 }
 

@@ -31,9 +31,9 @@ reads() {
     esdb-fold --name p --reduce "$SUM" 's*' --upcast
     archive
     register --version 3 --step-jq '1=.data.n *= 10' --step-jq '2=.data.n += 1'
-    run -9 esdb-fold --name p --reduce "$SUM"
-    assert_output --partial '--with-archive includes archived events'
-    run_split esdb-fold --name p --reduce "$SUM" --with-archive
+    run -9 esdb-fold --name p --reduce "$SUM" --no-archive
+    assert_output --partial 'without --no-archive, archived events are included'
+    run_split esdb-fold --name p --reduce "$SUM"
     assert_equal "$status $output" '0 104'
     run -0 esdb-fold --name p --reduce "$SUM"
     assert_output 104

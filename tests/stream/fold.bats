@@ -102,9 +102,9 @@ put() {
     run -9 esdb-fold --init '{"n":10}' --no-snapshot --save-snapshot none
     assert_equal "$(esdb-fold --init '{"n":10}' --no-snapshot own 2>&1)" '{"n":16}'
     esdb-scavenge -q --erase "$(esdb-read own --versions 1 | jq -r .event_id)"
-    run_split esdb-fold --init '{"n":10}' own
-    assert_equal "$output" '{"n":14}'
-    assert_equal "$status $stderr" '0 esdb-fold: warning: own: events before version 1 were removed; the initial state takes their place (if that is intended, add --no-snapshot, which leaves out all removed events) [removed-events]'
+    run -9 esdb-fold --init '{"n":10}' own
+    run -9 esdb-fold --init '{"n":10}' none
+    assert_equal "$(esdb-fold --init '{"n":10}' --no-snapshot own 2>&1)" '{"n":14}'
 }
 
 @test "numbers are never rounded: 64 bits, beyond, decimals, too many digits" {
@@ -318,7 +318,9 @@ put() {
     put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}' '{"n":{"$sum":4}}' '{"n":{"$sum":8}}'
     esdb-scavenge -q --erase "$(esdb-read a --versions 1 | jq -r .event_id)"
     run_split esdb-fold --as-of pos:2 --save-snapshot a
-    assert_equal "$status" 9 # an event of then is gone
+    assert_equal "$status $output $(esdb-snapshot list a)" '9  ' # an event of then is gone
+    run_split esdb-fold --as-of pos:2 --save-snapshot --no-snapshot a
+    assert_equal "$status" 9
     assert_equal "$output" '{"n":5}'
     run esdb-fold --per-stream a
     assert_output '{"stream_id":"a","version":3,"events":1,"snapshot_version":2,"state":{"n":13}}'

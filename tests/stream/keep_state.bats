@@ -98,12 +98,12 @@ outlive_events() {
     gives 3 curl -sSf -G "$URL/state/s-cut" --data-urlencode 'reduce=. + 1' --data-urlencode "keep-state=$kind"
 }
 
-@test "a new initial state does not replace the saved state, and its warning names the way on" {
+@test "a new initial state does not replace the saved state, and its refusal names the way on" {
     outlive_events a
     put a 4
     run_split new a --init 0
-    assert_equal "$status $output" '0 40'
-    assert_regex "$stderr" "snapshots of the kind '$kind' .*--keep-state=KIND.*--no-snapshot, which leaves out all removed"
+    assert_equal "$status $output" '9 '
+    assert_regex "$stderr" "--no-snapshot leaves out the removed events.*--keep-state='$kind'"
     gives 43 new a --init 0 --keep-state="$kind" --save-snapshot
     gives 43 new a --init 0 --strict
 }
@@ -212,7 +212,7 @@ outlive_events() {
     gives 100 new a --keep-state="$kind"
 }
 
-@test "a refusal offers archives only if there are any, and no kinds to a fold that has merely fallen behind" {
+@test "a refusal offers archives only if they were turned off, and no kinds to a fold that has merely fallen behind" {
     put a 1 2
     old a --save-snapshot
     put a 4 8
@@ -222,9 +222,9 @@ outlive_events() {
     refute_output --regexp 'keep-state|archive'
     put b 1 2
     cut_before 1 b --archive
-    run -9 old b
-    assert_output --partial '(--with-archive includes archived events; --no-snapshot leaves out'
-    gives 3 old b --with-archive
+    run -9 old b --no-archive
+    assert_output --partial '(without --no-archive, archived events are included; --no-snapshot leaves out'
+    gives 3 old b
 }
 
 @test "a change that is taken back is offered the kind that has replaced it" {
@@ -354,7 +354,7 @@ projection_outlives_events() {
     TYPE=Tip put s-1 100
     gives 3 old --name p
     run -2 new --name p
-    assert_output --regexp '--keep-state to continue.*--change discards the state and starts over, and leaves out any removed'
+    assert_output --regexp '--keep-state to continue.*--change discards the state and starts over'
     gives 3 new --name p --keep-state --strict
     gives 3 new --name p
     start_server
@@ -387,7 +387,7 @@ projection_outlives_events() {
     projection_outlives_events --upcast
     multiply 2
     run -9 old --name p
-    assert_output --partial 'it keeps its state if you add --keep-state'
+    assert_output --partial '--keep-state keeps it'
     refute_output --partial --with-archive
     gives 3 old --name p --keep-state
     put s-1 4
@@ -428,7 +428,7 @@ projection_outlives_events() {
     run -9 old --name after
 }
 
-@test "the erasure of an archived event names only the projections that may contain it" {
+@test "the erasure of an archived event ends only the projections that may contain it" {
     put a 1 2
     old --name before a -t Paid
     TYPE=Login put a 400 0
@@ -439,9 +439,10 @@ projection_outlives_events() {
     put filler 1
     erase filler 0 # seals the active segment, so that the removed events leave it
     run -0 esdb-scavenge -q --erase "$id"
-    assert_output --partial 'the projection after cannot go on'
-    refute_output --partial 'projection before'
-    gives 3 old --name before --strict
+    refute_output --partial 'projection'
+    run -9 old --name after --no-archive
+    gives 3 old --name after --strict
+    gives 3 old --name before --strict --no-archive
 }
 
 @test "a fold that was replaced and runs again saves at once, so that a pruning spares it" {
@@ -506,7 +507,7 @@ projection_outlives_events() {
     put a 3 4 5
     cut_before 4 a --ignore-subscriptions
     run -9 old --name p --with-archive --strict
-    assert_output --regexp 'warning: a: retention has removed events .*\[removed-events\]'
+    assert_output --regexp 'a: retention removed events .*--no-snapshot'
     gives 8 old --name p --with-archive --no-snapshot
     put a 6 7
     cut_before 6 a --ignore-subscriptions --archive

@@ -44,7 +44,7 @@ total='.[$event.stream_id] += $event.data.total'
     esdb-fold --name totals --reduce "$total" 'order-*'
     run_split esdb-fold --name totals --reduce '. + 1'
     assert_message 2 'esdb-fold: totals: its state was computed with different options or a different program
-esdb-fold: use the same options as before, or --keep-state to continue with another program or other filters; --change discards the state and starts over, and leaves out any removed events'
+esdb-fold: use the same options as before, or --keep-state to continue with another program or other filters; --change discards the state and starts over'
     run_split esdb-fold --name totals --reduce "$total" order-1
     assert_failure 2
     assert_regex "$stderr" 'totals: exists with a different selector'

@@ -53,7 +53,7 @@ keep_one() {
     esdb-link delete --with-stream l
     esdb-link create l b --jq .
     esdb-link run --once
-    assert_equal "$(esdb-fold --name p --reduce "$texts")" '["val-a-1","val-a-2","val-b-1"]'
+    assert_equal "$(esdb-fold --name p --reduce "$texts" --no-snapshot)" '["val-a-1","val-a-2","val-b-1"]'
     esdb-scavenge -q --erase a.2
     run -1 grep -rla val-a-2 store
     run -9 esdb-fold --name p --reduce "$texts"
@@ -102,7 +102,7 @@ keep_one() {
     assert_equal "$(sum 'course-*' --seen seen)" 7
     esdb-append -q --seen seen -t A --no-data course-3
     esdb-stream delete course-1
-    assert_equal "$(sum)" 7
+    assert_equal "$(sum)" 4
 }
 
 @test "events that are undeleted behind the checkpoint are folded" {
@@ -123,7 +123,7 @@ keep_one() {
     esdb-stream delete ab
     for change in 'esdb-schema register -q A --version 2 --step-jq 1=.' 'esdb-stream undelete ab' 'esdb-scavenge -q --erase ac.100'; do
         put a 4
-        sum --upcast 'a*' --change >was
+        sum --upcast 'a*' --change --no-snapshot >was
         keep_one a
         assert_equal "$(sum)" "$(<was)"
         $change
@@ -137,11 +137,30 @@ keep_one() {
     put a 1 2 3
     put ab 10 20
     keep_one a
-    assert_equal "$(sum 'a*')" 33
+    assert_equal "$(sum 'a*' --no-snapshot)" 33
     esdb-scavenge -q --erase ab.10
     assert_equal "$(sum)" 23
     esdb-scavenge -q --erase ab.20
     assert_equal "$(sum)" 3
+    put a 4
+    put ab 30
+    sum
+    keep_one a
+    esdb-scavenge -q --erase ab.30
+    run -9 sum
+}
+
+@test "a deleted stream stays in a state that cannot be rebuilt only if that is accepted" {
+    put a 1 2
+    put ab 10
+    sum 'a*'
+    keep_one a
+    esdb-stream delete ab
+    for _ in 1 2; do
+        run -9 sum
+        assert_output --regexp 'must be rebuilt after a stream was deleted, but older events of a .*--no-snapshot keeps'
+    done
+    assert_equal "$(sum --no-snapshot) $(sum)" '13 13'
 }
 
 @test "archives do not make up for events that were truncated by hand" {

@@ -89,6 +89,7 @@ class World:
         self.random, self.work, self.tools = random.Random(seed), work, tools
         self.store = f'{work}/store'
         self.folds = 'reducer' if seed % 5 == 1 else 'tagged', 'upcasting'  # compiling jq takes ten times as long as a whole tagged fold
+        self.archives = seed % 3 == 0  # what its scavenges remove by a rule, as opposed to a policy
         self.savers = *self.folds, AGGREGATE
         self.model = Model()
         self.erased = set()
@@ -155,14 +156,14 @@ class World:
         return state is not None
 
     def project(self, *more):
-        """Returns the refusal, if any. A projection keeps the events of a deleted stream until it is rebuilt."""
+        """Returns the refusal, if any."""
         result = self.call('esdb-fold', '--name', 'total', 'item-*', *options(PROJECTION, self.model.edits[PROJECTION]), *more,
                            statuses=(0, 2, 9), is_step=bool(more))
         if result.returncode != 0:
             return result.stderr
         names = names_in(PROJECTION, json.loads(result.stdout or 'null'))
         at_least = {name for stream in STREAMS for name in self.expected(stream)} - self.model.given_up
-        at_most = {name for events in self.model.events.values() for name in events} - self.erased
+        at_most = {name for stream in STREAMS for name in self.expected(stream)}
         if len(set(names)) != len(names) or not at_least <= set(names) <= at_most:
             raise Fault(f'the projection has {names}, instead of {sorted(at_least)}')
         return None
@@ -198,13 +199,14 @@ class World:
         refusal = self.project()
         if not refusal:
             return
-        if 'projection total cannot go on' not in said:
+        # A deletion names no projection, and its refusal changes nothing.
+        if 'projection total cannot go on' not in said and 'after a stream was deleted' not in refusal:
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
             refusal = self.project('--keep-state')
-        elif '--change' in refusal:
+        if refusal and '--no-snapshot' in refusal:
             self.give_up_removed()
-            refusal = self.project('--change')
+            refusal = self.project('--change', '--no-snapshot')
         if refusal:
             raise Fault(f'the advice does not let the projection go on: {refusal}')
 
@@ -260,6 +262,8 @@ class World:
         if self.random.random() < 0.7:  # policies for snapshots act on sealed segments
             self.call('esdb-append', '-q', '--batch', '1', 'filler', stdin=FILLER * 3)
         rule = ['--keep', str(self.random.randint(0, 4)), 'item-*'] if self.random.random() < 0.7 else []
+        if rule and self.archives:
+            rule.append('--archive')
         self.check(self.call('esdb-scavenge', '-q', '--allow-kept', '--require-snapshot', *rule), excused=excused)
 
     def set_policy(self):
@@ -314,11 +318,16 @@ class World:
         if self.call('esdb-stream', 'delete', stream).stderr:
             raise Fault('deleting a stream is not silent')
         self.model.deleted[stream] = len(self.model.events[stream])
+        is_noticed = self.random.random() < 0.5
         self.model.saved -= {(saver, stream) for saver in self.savers}
         self.model.lost -= {(saver, stream) for saver in self.savers}
+        if is_noticed:
+            self.check_projection('')
         if self.random.random() < 0.5:
             self.model.saved, self.model.lost = saved, lost
             self.undelete(stream)
+        else:
+            self.check_projection('')
 
     def undelete(self, stream=None):
         stream = stream or self.random.choice(STREAMS)

@@ -11,7 +11,7 @@ folds() {
     assert_equal "$({ echo "$status $output" && sed -n 's/.* \[\(.*\)\]$/\1/p' <<<"$stderr"; } | xargs)" "$1"
 }
 
-@test "a refused projection is refused again, and an accepted warning hides no other" {
+@test "a refused projection is refused again, and only --no-snapshot accepts the loss" {
     new_store
     local sum=(--name total --all --sum .data.n)
     add a b
@@ -19,10 +19,9 @@ folds() {
     add a a
     esdb-stream truncate a --before 2
     esdb-stream delete b
-    folds '9 3 removed-events saved-state' "${sum[@]}" --strict
-    folds '9 3 saved-state' "${sum[@]}" --strict --no-warn removed-events
-    folds '9 3 removed-events' "${sum[@]}" --strict --no-warn saved-state
-    folds '0 3 removed-events saved-state' "${sum[@]}"
+    folds 9 "${sum[@]}"
+    folds 9 "${sum[@]}" --no-warn removed-events,saved-state
+    folds '0 3' "${sum[@]}" --no-snapshot
     folds '0 3' "${sum[@]}" --strict
 }
 
@@ -30,10 +29,10 @@ folds() {
     new_store
     add a a
     esdb-stream truncate a --before 1
-    folds '9 1 removed-events' --name total a --sum .data.n --strict
+    folds 9 --name total a --sum .data.n
     run -0 esdb-sub list
     refute_output --partial total
-    folds '9 0 removed-events' a -t Other --count true --exit-status --strict
+    folds 9 a -t Other --count true --exit-status
 }
 
 @test "a refused fold saves no snapshot" {

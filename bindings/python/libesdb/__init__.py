@@ -77,8 +77,9 @@ If events that existed at the time of `as_of` were removed since, the reader rai
 warning if they may precede its first event. A reader can go on after Incomplete, Invalid and Corrupt, in either
 direction.
 
-A filtered fold over events that retention or a truncation has removed logs a warning. To ask only about the remaining
-events, give the query a later `since`. seen() and `fail_if` warn likewise. In a strict Store, read() and follow()
+A fold over events that retention or a truncation has destroyed raises Incomplete. To ask only about the remaining
+events, give the query a later `since`, or pass snapshot=False.
+seen() and `fail_if` log a warning about such events. In a strict Store, read() and follow()
 raise Incomplete if the query has a range that reaches removed events.
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that

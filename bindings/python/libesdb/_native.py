@@ -58,10 +58,12 @@ WITH_ERASURES = 2048
 ON_DEMAND = 4096
 FOLLOW = 8192
 
-# Two kinds of fold, and a flag
+# Two kinds of fold, and their flags
 FOLD_TAGGED = 0
 FOLD_REDUCE = 1
+FOLD_NO_SNAPSHOTS = 16
 FOLD_WILL_SAVE = 32
+FOLD_NO_ARCHIVES = 128
 
 # Flags for loading an aggregate
 AGGREGATE_UPCAST = 1
@@ -448,6 +450,8 @@ consumer_wait = function("consumer_wait", c_int, c_void_p, c_int, P(Error))
 consumer_close = function("consumer_close", c_int, c_void_p, P(Error))
 
 fold_open = function("fold_open", c_int, P(FoldOptions), P(c_void_p), P(Error))
+fold_use_archive = function("fold_use_archive", None, c_void_p, c_void_p, c_uint64)
+fold_search_archives = function("fold_search_archives", None, c_void_p, c_uint64)
 fold_read = function("fold_read", c_int, c_void_p, c_void_p, P(Query), P(Error))
 fold_past_is_whole = function("fold_past_is_whole", c_int, c_void_p, c_void_p, P(Query), P(Error))
 fold_next = function("fold_next", c_int, c_void_p, P(FoldResult), P(Error))

@@ -157,6 +157,17 @@ def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
         warn(name, f"{missing} (a decision may be wrong; if they do not matter, give seen() other streams or a later range)")
 
 
+def _provide_archives(fold: c_void_p, handle: Handle, query: Selection, where: bytes | None, opened: c_void_p) -> None:
+    """Without a location, the fold opens the archives by itself if it needs them. Otherwise the caller closes `opened`."""
+    then = encode_query(query, handle.db)
+    leave_out_later_archives(as_query(query), then)
+    if where is None:
+        c.fold_search_archives(fold, then.until_us)
+    else:
+        open_archives(handle.db, where, opened)
+        c.fold_use_archive(fold, opened, then.until_us)
+
+
 def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
     """None stands for all directories in which the store has archives."""
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
@@ -342,7 +353,7 @@ class Store:
         *,
         upcast: bool = False,
         skip_erased: bool = False,
-        archive: bool | str | os.PathLike[str] = False,
+        archive: bool | str | os.PathLike[str] = True,
         consistent: bool = False,
     ) -> Aggregate:
         """The stream's latest snapshot from save_snapshot(), all later events, and the version to expect.
@@ -351,7 +362,7 @@ class Store:
         program, unless events between the two are gone.
 
         Raises Incomplete if one of these events is missing. With `skip_erased`, erased events are left out instead.
-        `archive` says where to find events that retention has removed, as for read()."""
+        `archive` says where to find archived events, as for read(). No archive is opened unless an event is needed from it."""
         chosen = {
             c.AGGREGATE_UPCAST: upcast,
             c.AGGREGATE_SKIP_ERASED: skip_erased,
@@ -386,17 +397,20 @@ class Store:
         *,
         from_version: int = 0,
         upcast: bool = False,
+        archive: bool = True,
         consistent: bool = False,
     ) -> tuple[list[Event], int]:
         """The events of one stream, and the version to expect when appending to it: NO_STREAM if it does not exist.
 
-        Raises Incomplete if `from_version` is above 0 and the stream exists, but retention, a truncation or a deletion
-        has removed versions from there on. From version 0 it returns what is left, and logs a warning if the stream
-        was truncated. To decide on a stream's state, use load_aggregate()."""
+        Includes archived events, unless `archive` is False. Raises Incomplete if versions from `from_version` on are
+        missing; a later `from_version` loads what is left. From version 0, a stream that was deleted and appended to
+        begins after the deletion. To start from a snapshot, or to name a location of archives, use load_aggregate()."""
+        if not isinstance(archive, bool):
+            raise UsageError("archive: load() takes True or False; load_aggregate() also takes a location")
         array = c_char_p()
         version = c_int64()
         with self._borrow(consistent) as handle:
-            flags = c.UPCAST if upcast else 0
+            flags = (c.UPCAST if upcast else 0) | (c.SEARCH_ARCHIVES if archive else 0)
             call(c.stream_load, handle.db, c.text(stream), c.number(from_version), flags, array, version)
         objects = parse_json(c.take(array), stream)
         events = [decode_event(members) for members in objects]
@@ -552,28 +566,37 @@ class Store:
         args: Mapping[str, Any] | None = None,
         init: Any = None,
         save_every: int | None = None,
+        snapshot: bool = True,
+        archive: bool | str | os.PathLike[str] = True,
         consistent: bool = False,
     ) -> State:
         """Merges the events' data as esdb-fold does, or runs the jq program `reduce` with the variables `args`.
 
         A fold of one stream starts from its snapshot, and saves a new one if it had to fold `save_every`
-        events or more."""
+        events or more. `archive` says where to find archived events, as for read().
+
+        Raises Incomplete if selected events were removed. snapshot=False ignores snapshots, and folds what is left."""
         if args and ("event" in args or "state" in args):
             raise UsageError("args: a reducer has its own $event and $state; choose another name")
         options = c.FoldOptions(kind=c.FOLD_TAGGED, program=encode_program(reduce, args))
-        if save_every is not None:
-            options.flags = c.FOLD_WILL_SAVE
+        chosen = {
+            c.FOLD_WILL_SAVE: save_every is not None,
+            c.FOLD_NO_SNAPSHOTS: not snapshot,
+            c.FOLD_NO_ARCHIVES: not archive,
+        }
+        options.flags = sum(flag for flag, is_set in chosen.items() if is_set)
         if reduce is not None:
             options.kind = c.FOLD_REDUCE
         if init is not None:
             options.init = json_text(init)
 
-        fold = c_void_p()
+        fold, archives = c_void_p(), c_void_p()
         result = c.FoldResult()
         with self._borrow(consistent) as handle:
             q = encode_query(query, handle.db)
             try:
                 call(c.fold_open, options, fold)
+                _provide_archives(fold, handle, query, _location(archive), archives)
                 call(c.fold_read, fold, handle.db, q)
                 if q.limit > 0 and (missing := ask(c.fold_past_is_whole, fold, handle.db, q)):
                     raise Incomplete(f"as_of: {missing}")
@@ -585,6 +608,7 @@ class Store:
                 return state
             finally:
                 c.fold_close(fold)
+                c.archive_close(archives)
 
     @_in_turn
     def end_position(self, *, consistent: bool = False) -> int:

@@ -24,6 +24,30 @@ static void close_cursor(void *cursor) {
     esdb_archive_cursor_close(cursor);
 }
 
+static void provide(esdb_fold *f, esdb_archive *a, es_archive_opener opener, uint64_t until_us) {
+    es_fold_release_archives(f);
+    f->archive = (struct es_fold_archive){.source = f->flags & ESDB_FOLD_NO_ARCHIVES ? NULL : a,
+                                          .opener = opener,
+                                          .release = esdb_archive_close,
+                                          .until_us = until_us,
+                                          .open = open_cursor,
+                                          .next = next,
+                                          .close = close_cursor,
+                                          .check_deleted = es_archive_check_deleted};
+}
+
 void esdb_fold_use_archive(esdb_fold *f, esdb_archive *a, uint64_t until_us) {
-    f->archive = (struct es_fold_archive){a, until_us, open_cursor, next, close_cursor, es_archive_check_deleted};
+    provide(f, a, NULL, until_us);
+}
+
+void es_fold_open_archives_with(esdb_fold *f, es_archive_opener opener, uint64_t until_us) {
+    provide(f, NULL, opener, until_us);
+}
+
+static int open_known(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return esdb_archive_open(db, NULL, ESDB_SEARCH_ARCHIVES, out, err);
+}
+
+void esdb_fold_search_archives(esdb_fold *f, uint64_t until_us) {
+    provide(f, NULL, open_known, until_us);
 }

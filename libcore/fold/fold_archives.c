@@ -1,0 +1,78 @@
+/* fold_archives.c: see fold_archives.h. */
+#include <sys/param.h>
+
+#include "libcore/fold/fold.h"
+#include "libcore/index/tombstones.h"
+#include "libcore/store/range_check.h"
+
+static bool is_of_past(const esdb_fold *f) {
+    return f->end < f->begun;
+}
+
+static bool has_lacking_state(const esdb_fold *f) {
+    for (size_t i = 0; i < f->count; i++)
+        if (f->state[i].lacks > 0)
+            return true;
+    return false;
+}
+
+/* Spares a fold of named streams the search through the removals of all others. Damage is left to that search. */
+static bool needs_truncated_version(const esdb_fold *f, esdb *db, const struct esdb_query *q,
+                                    const struct esdb_text *names, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        struct es_stream_tombstones t;
+        if (es_tombstones_of(db, names[i], UINT64_MAX, &t, NULL) < 0 ||
+            t.truncated_before > MAX(q->from_version, es_fold_first_needed(f, names[i])))
+            return true;
+    }
+    return false;
+}
+
+/* Returns ESDB_EINCOMPLETE if the range has such events. Those of the past may also have left the log at a later time. */
+static int find_removed(const esdb_fold *f, esdb *db, const struct esdb_query *q, bool only_archived,
+                        struct esdb_error *what) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = only_archived};
+    struct esdb_query today = *q;
+    const int rc = es_range_check(db, q, &check, what);
+    if (rc != 0 || !is_of_past(f))
+        return rc;
+    today.to_position = MIN(q->to_position, q->as_of);
+    today.as_of = UINT64_MAX;
+    return es_range_check(db, &today, &check, what);
+}
+
+static int open_if_needed(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    struct esdb_error what = {0};
+    esdb_archive *archive = NULL;
+    if (f->archive.source || !f->archive.opener || f->flags & ESDB_FOLD_NO_ARCHIVES)
+        return 0;
+    int rc = find_removed(f, db, q, true, &what);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &what);
+    rc = f->archive.opener(db, &archive, err);
+    f->archive.source = archive;
+    return rc;
+}
+
+int es_fold_provide_events(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct esdb_text *names,
+                           size_t count, bool are_lacks_known, struct esdb_error *err) {
+    struct esdb_error what = {0};
+    if (are_lacks_known && !is_of_past(f) && !has_lacking_state(f))
+        return 0;
+    if (names && !needs_truncated_version(f, db, q, names, count))
+        return 0;
+    int rc = names ? ESDB_EINCOMPLETE : find_removed(f, db, q, false, &what); /* usually the only search */
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &what);
+    rc = open_if_needed(f, db, q, err);
+    if (rc != 0 || are_lacks_known || f->accepts_losses || f->knows_removals)
+        return rc;
+    return es_fold_check_removals(f, db, q, err);
+}
+
+void es_fold_release_archives(esdb_fold *f) {
+    if (!f->archive.opener)
+        return;
+    f->archive.release(f->archive.source);
+    f->archive.source = NULL;
+}
