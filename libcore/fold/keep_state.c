@@ -172,32 +172,6 @@ static int offer(esdb_fold *f, const struct es_former_kind *kind) {
     return es_buffer_add(&f->offered_kinds, kind, sizeof *kind);
 }
 
-struct own_search {
-    esdb_fold *fold;
-    bool is_replaced; /* another fold has taken over since this one last saved */
-};
-
-static bool is_own(void *context, const struct es_snapshot_identity *id) {
-    struct own_search *search = context;
-    search->is_replaced |= es_fold_is_replaced_by(search->fold, id);
-    return es_fold_is_own(search->fold, id);
-}
-
-/* Returns 1 if the fold's own snapshots are merely too old, so that the others are those of other folds, 0, or an error. */
-static int has_fallen_behind(esdb_fold *f, esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *usable,
-                             struct esdb_error *err) {
-    const struct esdb_snapshot_query wanted = {
-        .max_version = usable->max_version, .as_of = usable->as_of, .no_state = true};
-    struct esdb_snapshot own;
-    struct own_search search = {.fold = f};
-    const int rc = es_snapshot_find(db, stream, &wanted, is_own, &search, &own, err);
-    if (rc < 0)
-        return rc == ESDB_ENOTFOUND ? 0 : rc;
-    const bool is_behind = own.version < usable->min_version && !search.is_replaced;
-    esdb_snapshot_release(&own);
-    return is_behind;
-}
-
 /* Offers a kind unless programs have replaced all its snapshots that count. */
 static int offer_if_usable(esdb_fold *f, esdb *db, const struct esdb_snapshot_query *usable,
                            const struct es_former_kind *kind, struct esdb_error *err) {
@@ -219,10 +193,9 @@ int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_
     struct es_buffer kinds = {0};
     if (!f->advises_options || !f->savable || !es_fold_uses_snapshots(f) || es_snapshot_check_name(stream, NULL) < 0)
         return 0;
-    const int is_behind = has_fallen_behind(f, db, stream, &usable, err);
-    int rc = is_behind < 0 ? is_behind : list_kinds(db, stream, &usable, &kinds, err);
+    int rc = list_kinds(db, stream, &usable, &kinds, err);
     for (ES_EACH(es_former_kind, kind, kinds))
-        if (rc == 0 && (!is_behind || strcmp(kind->name, ES_KIND_OF_PROGRAMS) == 0))
+        if (rc == 0)
             rc = offer_if_usable(f, db, &usable, kind, err);
     es_buffer_release(&kinds);
     return rc;

@@ -212,14 +212,15 @@ outlive_events() {
     gives 100 new a --keep-state="$kind"
 }
 
-@test "a refusal offers archives only if they were turned off, and no kinds to a fold that has merely fallen behind" {
+@test "a refusal offers archives only if they were turned off, and kinds also after a change that needed no option" {
     put a 1 2
     old a --save-snapshot
     put a 4 8
     esdb-fold a --reduce '. + 1' --save-snapshot
     cut_before 3 a
     run -9 old a
-    refute_output --regexp 'keep-state|archive'
+    refute_output --partial archive
+    assert_output --partial "--keep-state='$(newest a .fold)'"
     put b 1 2
     cut_before 1 b --archive
     run -9 old b --no-archive
