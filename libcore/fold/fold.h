@@ -263,11 +263,8 @@ bool es_fold_is_without_zone(const esdb_fold *f, struct esdb_text recorded);
 #define ES_FOLD_CHECKSUM_ROOM 17u
 void es_fold_init_checksum(const esdb_fold *f, char out[ES_FOLD_CHECKSUM_ROOM]);
 
-/* For es_snapshot_find(): the fold can continue from the snapshot unasked; it is a program's, or would suit the fold without its
- * initial state and upcasting; it was made with an initial state. */
+/* Returns whether the fold can continue from the snapshot unasked. */
 bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id);
-bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id);
-bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id);
 
 /* Returns whether a snapshot says that its fold has taken over from the kind of this one. */
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id);

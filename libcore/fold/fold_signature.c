@@ -143,10 +143,6 @@ int es_fold_describe(const esdb_fold *f, struct es_fold_state *s, struct es_buff
     return es_buffer_check(metadata);
 }
 
-bool es_fold_fits_plain(void *fold, const struct es_snapshot_identity *id) {
-    return id->saver != ES_SAVER_FOLD || es_fold_accepts(fold, id->fold);
-}
-
 bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
     const esdb_fold *f = fold;
     if (id->saver != ES_SAVER_FOLD || id->is_from_program)
@@ -159,9 +155,4 @@ bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id) {
     char room[ES_FOLD_SIGNATURE_ROOM];
     return id->replaces.at && fmt_json_string_equal(id->replaces, sign(f, OF_SNAPSHOT, room));
-}
-
-bool es_fold_had_init(void *unused, const struct es_snapshot_identity *id) {
-    (void)unused;
-    return id->has_init;
 }

@@ -14,7 +14,6 @@ struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata) {
         id.replaces = fmt_json_get(metadata, "replaces");
         id.schemas = fmt_json_get(metadata, "schemas");
         id.computed_end = es_json_number(metadata, "computed", &computed) ? computed + 1 : 0;
-        id.has_init = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_INIT));
         id.upcasts = fmt_text_find(id.fold, FMT_TEXT(ES_SIGNATURE_UPCAST));
         id.is_from_program = fmt_json_get(metadata, "from_program").at;
     } else if (id.aggregate.at) {

@@ -24,7 +24,6 @@ struct es_snapshot_identity {
     struct esdb_text schemas;   /* with which the fold has upcast the events */
     struct esdb_text aggregate; /* how the events were loaded */
     uint64_t computed_end;      /* the fold itself has computed the state of the versions before this one; 0: unknown */
-    bool has_init;              /* the fold was given an initial state */
     bool upcasts;               /* the fold or the load of the aggregate did */
     bool is_from_program; /* a fold of 1.5 or earlier has continued, unasked, from a snapshot that names no fold */
 };
