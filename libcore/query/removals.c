@@ -36,12 +36,15 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
         es_put_number(out, "own_from", r->own_from);
         es_put_number(out, "own_before", r->own_before);
     }
+    if (es_removed_types_are_known(&r->types))
+        es_put_json(out, "types", fmt_text(r->types.json));
     es_put_end(out);
 }
 
 /* Finds the members in one pass, since checks read the record of every stream that was ever truncated. Returns whether there are
  * others. */
-static bool find_members(struct esdb_text object, struct esdb_text values[SUMMARY_MEMBERS]) {
+static bool find_members(struct esdb_text object, struct esdb_text values[SUMMARY_MEMBERS],
+                         struct es_removed_types *types) {
     struct fmt_json_walk walk;
     struct esdb_text key, value;
     bool has_others = false;
@@ -52,6 +55,8 @@ static bool find_members(struct esdb_text object, struct esdb_text values[SUMMAR
             i++;
         if (i < SUMMARY_MEMBERS)
             values[i] = value;
+        else if (fmt_text_is(fmt_json_body(key), "types"))
+            es_removed_types_read(value, types);
         else
             has_others = true;
     }
@@ -63,7 +68,8 @@ bool es_removal_read(const struct esdb_event *e, struct es_removal *out) {
     if (!fmt_is_meta(e->stream_id) || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED)))
         return false;
     *out = (struct es_removal){.stream = fmt_name_after(e->stream_id, FMT_META_PREFIX), .position = e->position};
-    if (e->metadata.at && find_members(e->metadata, values) && es_json_number(e->metadata, "own_from", &out->own_from))
+    if (e->metadata.at && find_members(e->metadata, values, &out->types) &&
+        es_json_number(e->metadata, "own_from", &out->own_from))
         (void)es_json_number(e->metadata, "own_before", &out->own_before);
     for (size_t i = 0; i < SUMMARY_MEMBERS; i++) {
         uint64_t n;
@@ -127,6 +133,7 @@ static int add_earlier(void *context, const struct esdb_event *e) {
                                      .last_position = r.last_position,
                                      .last_epoch_us = r.last_epoch_us,
                                      .archived = r.archived,
+                                     .types = ES_NO_REMOVED_TYPES,
                                      .added_version = r.last_version + 1};
     if (r.archived != s->sum.archived || r.last_version + 1 != s->sum.first_version || !has_room_for_own(&s->sum, &r) ||
         is_parted_by_restore(s, &r))
@@ -135,6 +142,7 @@ static int add_earlier(void *context, const struct esdb_event *e) {
     s->sum.first_position = r.first_position;
     s->sum.first_epoch_us = r.first_epoch_us;
     add_own_versions(&s->sum, &r);
+    es_removed_types_join(&s->sum.types, &r.types);
     s->records++;
     if (s->records == 2)
         s->sum.replaced_position = e->position;

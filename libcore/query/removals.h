@@ -11,6 +11,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
 #include "libcore/filter/stream_filter.h"
+#include "libcore/query/removed_types.h"
 
 struct es_removal {
     struct esdb_text stream;
@@ -19,6 +20,7 @@ struct es_removal {
     uint64_t last_version, last_position, last_epoch_us;
     uint64_t archived;             /* 1 or 0 */
     uint64_t own_from, own_before; /* versions that are known to have gone to the store's own folder; both 0: none */
+    struct es_removed_types types;
 
     /* A summary also covers the events of earlier records, so that compaction can remove those. */
     uint64_t replaced_position; /* of the newest record that it replaces; 0: it is no summary */

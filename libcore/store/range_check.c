@@ -17,6 +17,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/truncation_end.h"
+#include "libcore/store/selected_types.h"
 
 #define MAY_BE_INCOMPLETE "so the result may be incomplete, if any of them matched the filters"
 
@@ -24,6 +25,7 @@ struct search {
     esdb *db;
     struct es_range_check *check;
     struct es_stream_filter streams;
+    struct es_selected_types types;
     struct esdb_query range; /* its as_of is a position of the store */
 };
 
@@ -34,7 +36,7 @@ static bool names_stream(const struct esdb_query *q, struct esdb_text stream) {
     return false;
 }
 
-/* The store does not know what removed events contained, so it cannot tell whether they would have passed a filter. The user may
+/* The store knows at most the types of removed events, so it cannot tell whether they would have passed a filter. The user may
  * know that their stream has no such events. */
 static const char *effect_on_result(const struct esdb_query *range, struct esdb_text stream) {
     if (!esdb_query_has_filter(range) && !(range->flags & ESDB_INVERT))
@@ -55,8 +57,10 @@ static int check_archive(const struct search *s, const struct es_removal *r, str
                           effect_on_result(&s->range, r->stream));
 }
 
-static int check_removal(const struct search *s, const struct es_removal *r, struct esdb_error *err) {
+static int check_removal(struct search *s, const struct es_removal *r, struct esdb_error *err) {
     struct es_stream_tombstones now;
+    if (!es_selected_types_include(&s->types, &r->types))
+        return 0;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
     if (r->archived ? s->check->reads_archives : s->check->only_archived)
@@ -258,7 +262,7 @@ static int search_truncations(struct search *s, struct esdb_error *err) {
 }
 
 static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
-    struct search s = {.db = db, .check = check, .range = *q};
+    struct search s = {.db = db, .check = check, .types = {.db = db, .query = q}, .range = *q};
     uint64_t end, tombstones_end, logged_since_us;
     int rc = esdb_end_position(db, &end, err);
     if (rc < 0)
@@ -275,6 +279,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
     if (rc < 0)
         return rc;
     rc = search_truncations(&s, err);
+    es_selected_types_release(&s.types);
     es_stream_filter_release(&s.streams);
     return rc;
 }

@@ -1,6 +1,7 @@
 /* range_check.h: answers for all interfaces whether the range of a query lacks events. esdb_range_lacks() is its public form.
  *
- * A range lacks removed events if a record of retention or of a truncation overlaps it, unless the stream was deleted since. */
+ * A range lacks removed events if a record of retention or of a truncation overlaps it, unless the stream was deleted since,
+ * or the record has only types that the query does not select. */
 #ifndef ES_STORE_RANGE_CHECK_H
 #define ES_STORE_RANGE_CHECK_H
 

@@ -225,6 +225,7 @@ static int put_removal(const struct change *c, const struct state *s, struct es_
                            .last_position = last.position,
                            .last_epoch_us = last.epoch_us,
                            .archived = c->archived};
+    es_removed_types_find(c->db, c->stream, r.first_version, r.last_version, &r.types);
     if (c->in_store) {
         r.own_from = r.first_version;
         r.own_before = c->before;

@@ -1,0 +1,21 @@
+/* selected_types.h: decides by the type alone whether a query can select an event. Every other filter is assumed to let it pass. */
+#ifndef ES_STORE_SELECTED_TYPES_H
+#define ES_STORE_SELECTED_TYPES_H
+
+#include "libcore/filter/filter.h"
+#include "libcore/query/removed_types.h"
+
+/* The caller sets db and query, which are borrowed. The filter is compiled when it is first needed. */
+struct es_selected_types {
+    esdb *db;
+    const struct esdb_query *query;
+    enum { ES_TYPES_UNCOMPILED, ES_TYPES_COMPILED, ES_TYPES_ALL } state;
+    struct es_filter filter;
+};
+
+/* Returns false only if the query selects no event with one of these types. */
+bool es_selected_types_include(struct es_selected_types *s, const struct es_removed_types *removed);
+
+void es_selected_types_release(struct es_selected_types *s);
+
+#endif
