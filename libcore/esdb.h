@@ -266,6 +266,10 @@ enum esdb_query_flags {
     /* The reader acts on each event, and has no end at which to check its audience (esdb/warnings.h). An event that would cause
      * a failure is then treated as one on which `select` fails, unless the audience accepts that failure or is strict. */
     ESDB_FOLLOW = 8192,
+
+    /* Only the log counts. Without this, whatever cannot read archives fails with ESDB_EINCOMPLETE if it may select archived events:
+     * esdb_seen_before(), a new subscription, and a new link with a program. esdb_subscription_seek() takes the same flag. */
+    ESDB_NO_ARCHIVE = 16384,
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */

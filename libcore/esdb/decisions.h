@@ -31,8 +31,9 @@ ESDB_API int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct 
  *
  * A position does not say which history it belongs to, or when it was read. So this condition cannot notice that the store
  * was restored, or that events were deleted or erased, before this call. ESDB_EHISTORY: the store ends before
- * end_position. ESDB_EUNAVAILABLE: this node of a cluster has not reached it, and cannot catch up within a second. Other
- * errors as for esdb_cursor_resume() and its cursor. */
+ * end_position. ESDB_EUNAVAILABLE: this node of a cluster has not reached it, and cannot catch up within a second.
+ * ESDB_EINCOMPLETE: a match may be among archived events (see ESDB_NO_ARCHIVE), or among destroyed ones, unless the
+ * audience accepts "removed-events". Other errors as for esdb_cursor_resume() and its cursor. */
 ESDB_API int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out,
                               struct esdb_error *err);
 

@@ -2,13 +2,12 @@
 #include <inttypes.h>
 
 #include "libcore/append/condition.h"
-#include "libcore/base/warning.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/store/range_check.h"
+#include "libcore/store/log_only.h"
 
 #define CATCH_UP_MS 1000 /* short, because a worker of the server may be the one that waits */
 
@@ -95,16 +94,6 @@ static int stop_at_first_match(esdb *db, const struct esdb_query *q, uint64_t *e
     return rc == ESDB_END ? 0 : rc;
 }
 
-static void warn_of_removals(esdb *db, const struct esdb_query *q) {
-    struct esdb_error why = {0};
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .is_for_append = true};
-    const int rc = es_range_check(db, q, &check, &why);
-    if (rc == ESDB_EINCOMPLETE)
-        es_warn(ES_WARN_REMOVED_EVENTS, "%s (" ES_DECISION_ADVICE ")", why.text);
-    else if (rc < 0)
-        es_warn(ES_WARN_REMOVED_EVENTS, "cannot tell whether events were removed: %s", why.text);
-}
-
 /* The condition cannot simply begin at end_position. It would conflict with every deletion and hidden event after that, and a
  * client that passes the position of the last event it has read would never get past them. So it begins at the first match that a
  * reader can see, or else at the end. The conflict is left to the append, which may be an idempotent repeat. */
@@ -124,9 +113,7 @@ int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position
 
     uint64_t begin = end;
     rc = stop_at_first_match(db, &later, &begin, err);
-    if (rc < 0)
-        return rc;
-    if (begin == end) /* with a match, the conflict is certain */
-        warn_of_removals(db, &later);
-    return write_condition(db, &later, begin, out, err);
+    if (rc == 0 && begin == end) /* with a match, the conflict is certain */
+        rc = es_refuse_blind_condition(db, &later, err);
+    return rc < 0 ? rc : write_condition(db, &later, begin, out, err);
 }

@@ -237,6 +237,7 @@ bool sv_expect_fail_if(struct http_request *r, esdb_batch *b) {
     if (!items)
         return true;
     esdb_query_init(&q);
+    q.flags = sv_parameter(r, "no-archive") ? ESDB_NO_ARCHIVE : 0;
 
     bool is_added = select_streams(r, &streams, &q) && select_items(r, items, &match, &q) && expect_no_match(r, b, &q);
 

@@ -132,7 +132,7 @@ NAME_STREAMS='name the streams that you need'
 
 # book STATUS PARAMETERS: a strict append with a condition that no event matches.
 book() {
-    expect "$1" POST "/streams/new?strict&$2" --url-query 'fail-if=[{"types":["Booked"]}]' --json '{"event_type":"T"}'
+    expect "$1" POST "/streams/new?strict&$2" --url-query 'fail-if=[{"types":["Enrolled"],"tags":["y"]}]' --json '{"event_type":"T"}'
 }
 
 @test "a filter cannot rule out removed events, so the message says to name the streams, which helps" {
