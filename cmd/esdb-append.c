@@ -264,6 +264,8 @@ static void parse(struct parsed *p, struct cmd_args *args) {
     o->preserve = cmd_has("preserve");
     o->system = cmd_has("system");
     p->request.dialect.may_overlap = cmd_has("skip-known");
+    if (cmd_has("no-archive") && !cmd_has("idempotent") && !cmd_has("skip-known"))
+        cmd_usage_error("--no-archive needs --idempotent or --skip-known");
     p->request.dialect.may_step_back = cmd_has("raise-times");
     o->resume = cmd_text("resume");
     p->append.quiet = cmd_has("quiet");

@@ -80,6 +80,8 @@ static int send_batch(esdb_batch *b, unsigned flags, bool may_abandon, struct es
     es_buffer_printf(&target, "/tools/esdb-append/batch?check=%d&by-source=%d", checks, (flags & ESDB_BY_SOURCE) != 0);
     if (cmd_address_count() > 1)
         es_buffer_printf(&target, "&at-once=1&abandon=%d", may_abandon);
+    if (flags & ES_WITH_ARCHIVED_IDS)
+        es_buffer_add_string(&target, "&refuse-archived=1");
     if (bookmark[0])
         cmd_target_add(&target, "bookmark", fmt_text(bookmark));
     cmd_target_add(&target, "address", fmt_text(cmd_address()->text));

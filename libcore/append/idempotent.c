@@ -137,9 +137,9 @@ int es_find_remembered(esdb *db, const struct fmt_mark *end, const struct fmt_ev
 static int leave_deleted(esdb *db, const struct fmt_mark *tail, struct lookup *l, struct esdb_error *err) {
     struct es_stream_tombstones tombstones;
     struct es_view active;
-    bool any = false;
+    bool any = true;
     int rc = es_view_open(db, tail->segment, tail->end_position, &active, err);
-    if (rc == 0)
+    if (rc == 0 && db->holds_append) /* only then can it know that there are none */
         rc = es_tombstones_any(&active, &any, err);
     if (rc < 0 || !any)
         return rc;
@@ -264,9 +264,16 @@ static int only_some(uint32_t found, uint32_t count, const char *advice, struct 
                    count, advice);
 }
 
-int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
-                     struct esdb_error *err) {
-    assert(db->holds_append);
+static void take_copy(struct lookup *l, const struct es_archived_copy *copy) {
+    l->found = true;
+    l->equal = copy->is_equal;
+    l->position = copy->position;
+    l->event = (struct fmt_event){.version = copy->version, .epoch_us = copy->epoch_us};
+}
+
+/* copies may be NULL. */
+static int find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail,
+                         const struct es_archived_copy *copies, struct esdb_receipt *out, struct esdb_error *err) {
     uint32_t count = esdb_batch_count(b), found = 0;
     bool by_source = flags & ESDB_BY_SOURCE;
     int rc = refuse_twins(b, false, by_source, err);
@@ -280,6 +287,8 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
         rc = look_up_event(db, b, i, flags, tail, &l, err);
         if (rc < 0)
             return rc;
+        if (!l.found && copies && copies[i].exists)
+            take_copy(&l, &copies[i]);
         if (l.found && !l.equal)
             return es_fail(err, ESDB_ECONFLICT,
                            "%.*s: event_id %.*s already exists with different content (version %llu)", (int)s->name_len,
@@ -295,6 +304,23 @@ int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_m
     if (found < count)
         return only_some(found, count, "--skip-known skips them, and so does --batch 1", err);
     return existing_receipt(db, b, b, out, err);
+}
+
+int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
+                     struct esdb_error *err) {
+    assert(db->holds_append);
+    return find_existing(db, b, flags, tail, NULL, out, err);
+}
+
+int es_find_with_archived(esdb *db, esdb_batch *b, unsigned flags, const struct es_archived_copy *copies,
+                          struct esdb_receipt *out, struct esdb_error *err) {
+    struct es_horizon visible;
+    const int rc = es_horizon(db, &visible, err);
+    if (rc < 0)
+        return rc;
+    const struct fmt_mark end = {.segment = visible.segment, .end_position = visible.end_position};
+    *out = (struct esdb_receipt){0};
+    return find_existing(db, b, flags, &end, copies, out, err);
 }
 
 /* ---- anywhere ---- */

@@ -18,7 +18,17 @@
 int es_find_existing(esdb *db, esdb_batch *b, unsigned flags, const struct fmt_mark *tail, struct esdb_receipt *out,
                      struct esdb_error *err);
 
-/* The same for the whole store: any event with the id counts, whatever its stream and content. Ids that do not exist
+/* What an archive has for an event of a batch. */
+struct es_archived_copy {
+    bool exists, is_equal;
+    uint64_t position, version, epoch_us;
+};
+
+/* The same in the visible log and in `copies`, which has an element for each event. Takes no lock. */
+int es_find_with_archived(esdb *db, esdb_batch *b, unsigned flags, const struct es_archived_copy *copies,
+                          struct esdb_receipt *out, struct esdb_error *err);
+
+/* As es_find_existing(), for the whole store: any event with the id counts, whatever its stream and content. Ids that do not exist
  * are searched in the index of every segment from b->none_below on. */
 int es_find_anywhere(esdb *db, esdb_batch *b, const struct fmt_mark *tail, struct esdb_receipt *out,
                      struct esdb_error *err);

@@ -20,6 +20,7 @@ struct es_dialect {
     bool has_backslashes;  /* they escape quotes, separators and other punctuation */
     bool has_loose_quotes; /* a quote that breaks the rules is an ordinary character */
     bool may_overlap;      /* the store may have some of its events, which are then skipped */
+    bool ignores_archives; /* only the log counts for that, and for an idempotent import */
     bool may_step_back;    /* its times may decrease, and are then raised */
     /* Of the event that esdb-tail delivered, if the input may have it although a new type was given. NULL: none. */
     const char *delivered_id, *delivered_type;

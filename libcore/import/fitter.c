@@ -4,8 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "format/text/compare.h"
+#include "libcore/append/append.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/json_object.h"
 #include "libcore/log/read_horizon.h"
@@ -26,15 +28,18 @@ static void date_progress_record(struct es_fitter *fit, struct es_frame *frame) 
             events[record].epoch_us = record > 0 ? events[record - 1].epoch_us : fit->newest_us;
 }
 
-static int remove_known(struct es_fitter *fit, esdb *db, struct es_frame *frame, struct esdb_error *err) {
+static int remove_known(struct es_fitter *fit, esdb *db, struct es_frame *frame, bool searches_log,
+                        struct esdb_error *err) {
     uint32_t before = esdb_batch_count(frame->batch);
     bool *is_known = calloc(before + 1, sizeof *is_known);
 
     if (!is_known)
         return es_fail(err, -ENOMEM, "--skip-known");
-    int rc = es_mark_known(db, frame->batch, frame->flags, is_known, err);
+    int rc = searches_log ? es_mark_known(db, frame->batch, frame->flags, is_known, err) : 0;
 
-    if (rc == 0) {
+    if (rc == 0) /* after the log, from which a scavenge may be moving events */
+        rc = es_archived_ids_mark(&fit->archived, db, frame->batch, frame->flags, is_known, err);
+    if (rc == 0 && memchr(is_known, true, before)) {
         es_frame_remove(frame, is_known);
         date_progress_record(fit, frame);
     }
@@ -141,7 +146,7 @@ static int append_until_it_fits(struct es_fitter *fit, esdb *db, const struct es
         bool is_later = learn_time(fit, db);
 
         if (rc == 0 && d->may_overlap)
-            rc = remove_known(fit, db, frame, err);
+            rc = remove_known(fit, db, frame, true, err);
         if (rc != 0)
             return rc;
         if (is_later && !takes_clock)
@@ -151,14 +156,24 @@ static int append_until_it_fits(struct es_fitter *fit, esdb *db, const struct es
     }
 }
 
+static int append_unless_archived(struct es_fitter *fit, esdb *db, struct es_frame *frame, unsigned flags,
+                                  struct esdb_receipt *out, struct esdb_error *err) {
+    const int rc = es_archived_ids_find(&fit->archived, db, frame->batch, frame->flags, out, err);
+
+    if (rc == ES_NOTHING_NEW)
+        return 0;
+    return rc != 0 ? rc : esdb_append(db, frame->batch, flags, out, err);
+}
+
 int es_fitter_append(struct es_fitter *fit, esdb *db, const struct es_dialect *dialect, struct es_frame *frame,
                      unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
+    flags &= ~ES_WITH_ARCHIVED_IDS;
     if (!dialect->may_overlap && !dialect->may_step_back)
-        return esdb_append(db, frame->batch, flags, out, err);
+        return append_unless_archived(fit, db, frame, flags, out, err);
     learn_time(fit, db);
 
     uint64_t known_before = fit->known;
-    int rc = fit->expects_known ? remove_known(fit, db, frame, err) : 0;
+    int rc = dialect->may_overlap ? remove_known(fit, db, frame, fit->expects_known, err) : 0;
     bool has_progress_record = esdb_batch_count(frame->batch) > es_frame_input_events(frame);
 
     if (rc == 0)
@@ -191,4 +206,5 @@ void es_fitter_report(const struct es_fitter *fit, const struct esdb_import_opti
 
 void es_fitter_release(struct es_fitter *fit) {
     esdb_batch_close(fit->copy);
+    es_archived_ids_release(&fit->archived);
 }

@@ -2,11 +2,12 @@
  *
  * Other processes may append at any moment, so the fitter takes no lock and relies on no look at the store. The append itself
  * refuses a frame with a known id or with a time that steps back. After such a conflict the fitter looks again, adapts the
- * frame and repeats it. This works alike on a standalone store and on any node of a cluster. */
+ * frame and repeats it. This works alike on a standalone store and on any node of a cluster. Only archived events must be
+ * found beforehand, since the append does not know them. */
 #ifndef ES_IMPORT_FITTER_H
 #define ES_IMPORT_FITTER_H
 
-#include "libcore/import/framer.h"
+#include "libcore/import/archived_ids.h"
 
 /* Zero-initialized. It belongs to the side of the framer that appends. */
 struct es_fitter {
@@ -14,6 +15,7 @@ struct es_fitter {
     bool expects_known;     /* the last frame had known events, so the next one is examined before its first attempt */
     uint64_t newest_us;     /* the store's time is at least this */
     esdb_batch *copy;       /* of the frame, with raised times; owned */
+    struct es_archived_ids archived;
 };
 
 /* As esdb_append(). Known events are removed from the frame, and the receipt does not count them. */

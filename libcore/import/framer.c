@@ -491,7 +491,8 @@ enum es_framer_state es_framer_fill(struct es_framer *f, bool paused) {
     if (!f->is_merging) {
         enum es_framer_state state = fill_from_input(f, paused);
 
-        if (state == ES_FRAMER_END)
+        f->has_ended = state == ES_FRAMER_END;
+        if (f->has_ended)
             es_framer_warn_early(f);
         if (state != ES_FRAMER_END || !f->sorter)
             return state;
@@ -526,11 +527,19 @@ unsigned es_framer_flags(const struct es_framer *f) {
     return flags;
 }
 
+/* A single append must stay fast, so it opens no archive. */
+static bool checks_archived_ids(const struct es_framer *f) {
+    const struct es_dialect *d = &f->ingest.dialect;
+    const bool is_single = f->found <= 1 && f->has_ended;
+
+    return !d->ignores_archives && (d->may_overlap || (f->o->idempotent && !is_single));
+}
+
 struct es_reached es_framer_end_frame(struct es_framer *f) {
     struct es_reached reached = es_ingest_reached(&f->ingest, f->has_stopped || f->holds);
 
     f->frame.lines = f->sorter && es_sorter_left(f->sorter) > 0 ? 0 : reached.lines;
-    f->frame.flags = es_framer_flags(f);
+    f->frame.flags = es_framer_flags(f) | (checks_archived_ids(f) ? ES_WITH_ARCHIVED_IDS : 0);
     f->has_ended_frame = true;
     return reached;
 }

@@ -22,7 +22,7 @@ struct es_frame {
     esdb_batch *batch;            /* owned */
     struct es_buffer event_lines; /* u64: the line of each of its events */
     uint64_t lines;               /* of the input that are done once it is written */
-    unsigned flags;               /* for esdb_append() */
+    unsigned flags;               /* for esdb_append(), and ES_WITH_ARCHIVED_IDS */
 };
 
 /* Returns how many of its events come from the input. A progress record may follow them. */
@@ -48,6 +48,7 @@ struct es_framer {
     uint64_t last_us;      /* epoch_us of its last event; 0: none was given */
     uint64_t found, skipped;
     bool has_cloudevents, lacks_cause, has_ended_frame;
+    bool has_ended;   /* the input */
     bool has_stopped; /* at an invalid event */
     bool has_warned;  /* about a line that is stored differently than expected */
     bool has_moved;   /* an event has a different position than in the store that it is copied from */

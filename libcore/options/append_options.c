@@ -108,6 +108,8 @@ const struct es_option es_append_frame_options[] = {
      .other_names = "--dedup --dedupe --deduplicate --unique --once"},
     {0, "skip-known", NULL, "skip events whose id is already in their stream; append the others",
      .other_names = "--skip-existing --skip-duplicates --ignore-duplicates"},
+    {0, "no-archive", NULL, "with --idempotent or --skip-known: look for the ids only in the log", OPT_NO_ARCHIVE,
+     .flags = ES_REST, .rest_help = "with idempotent or fail-if: only the log counts, not archived events"},
     {0, "source", "NAME:POSITION", "write exactly once: derive the event ids from this source", OPT_SOURCE,
      .flags = ES_REST | ES_ONCE, .rest_help = "exactly once: ids are derived from this, and a repeat writes nothing"},
     {0, "resume", "NAME", "continue where the last import with this NAME stopped",
@@ -346,6 +348,8 @@ int es_append_take(struct es_append_arguments *a, int id, const char *value, str
         return set_switch(&o->atomic);
     case OPT_IDEMPOTENT:
         return set_switch(&o->idempotent);
+    case OPT_NO_ARCHIVE:
+        return set_switch(&a->dialect.ignores_archives);
     case OPT_SOURCE:
         return set_source(o, value, err);
     case OPT_ON_ERROR:

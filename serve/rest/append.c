@@ -10,6 +10,8 @@
 #include <inttypes.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/append.h"
+#include "libcore/import/archived_ids.h"
 #include "libcore/import/framer.h"
 #include "serve/auth/access.h"
 #include "serve/http/audit.h"
@@ -29,6 +31,9 @@
 struct appending {
     struct http_append_options o;
     struct es_framer framer;
+    struct es_archived_ids archived;
+    struct http_appended
+        from_archives; /* the result for a frame that was not appended, because it has archived events */
     struct http_body body;
     bool needs_store; /* to prepare */
     bool is_prepared;
@@ -46,6 +51,7 @@ static void release(struct http_request *r) {
     struct appending *a = r->state;
 
     es_framer_release(&a->framer);
+    es_archived_ids_release(&a->archived);
     sv_release_body(&a->body);
     sv_release_append(&a->o);
     es_buffer_release(&a->messages);
@@ -277,7 +283,36 @@ static void append(struct http_request *r) {
     struct appending *a = r->state;
     unsigned own = (a->o.key ? ESDB_IDEMPOTENT : 0) | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0);
 
-    sv_append(r, a->framer.frame.batch, a->framer.frame.flags | own, (int)a->o.request.timeout_ms, appended);
+    sv_append(r, a->framer.frame.batch, (a->framer.frame.flags & ~ES_WITH_ARCHIVED_IDS) | own,
+              (int)a->o.request.timeout_ms, appended);
+}
+
+static void append_unless_archived(struct http_request *r) {
+    struct appending *a = r->state;
+    struct es_frame *frame = &a->framer.frame;
+    struct http_appended *result = &a->from_archives;
+
+    *result = (struct http_appended){0};
+
+    const int rc =
+        es_archived_ids_find(&a->archived, r->db, frame->batch, frame->flags, &result->receipt, &result->err);
+
+    if (rc == 0) {
+        append(r);
+        return;
+    }
+    result->rc = rc == ES_NOTHING_NEW ? 0 : rc;
+    r->appended = result;
+    appended(r);
+}
+
+static void write_frame(struct http_request *r) {
+    const struct appending *a = r->state;
+
+    if (a->framer.frame.flags & ES_WITH_ARCHIVED_IDS)
+        sv_work(r, append_unless_archived);
+    else
+        append(r);
 }
 
 static void submit(struct http_request *r, bool is_last) {
@@ -289,7 +324,7 @@ static void submit(struct http_request *r, bool is_last) {
     if (f->unnamed && !f->only.at)
         sv_invalid(r, "no events in the body: --expect needs a STREAM");
     else if (!sv_must_stop(r) && sv_ok(r, es_framer_demand(f, &f->frame, sv_error())))
-        append(r);
+        write_frame(r);
 }
 
 /* ---- events ---- */

@@ -6,7 +6,7 @@
 #include "serve/rest/expect.h"
 
 #define HTTP_APPENDING                                                                                          \
-    {es_append_frame_options, "expect idempotent source check atomic batch linger"},                            \
+    {es_append_frame_options, "expect idempotent no-archive source check atomic batch linger"},                 \
         {es_append_input_options, "on-error"}, {es_append_frame_options, "timeout"},                            \
         {es_append_input_options, "type metadata tag caused-by ignore-unknown lines raw content-type csv tsv"}, \
         HTTP_ALL(es_append_event_options),                                                                      \

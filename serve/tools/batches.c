@@ -5,7 +5,7 @@
 #include "format/text/json_path.h"
 #include "libcore/append/append_wire.h"
 #include "libcore/append/store_clock.h"
-#include "libcore/import/framer.h"
+#include "libcore/import/archived_ids.h"
 #include "serve/auth/access.h"
 #include "serve/http/audit.h"
 #include "serve/http/bookmarks.h"
@@ -105,6 +105,10 @@ static bool check_node(struct http_request *r) {
     return sv_check_node(r);
 }
 
+static bool check_archives(struct http_request *r) {
+    return !sv_parameter(r, "refuse-archived") || sv_ok(r, es_refuse_archived_ids(r->db, r->batch, sv_error()));
+}
+
 static void decode(struct http_request *r) {
     struct es_append_request request = {0};
     struct esdb_error *err = sv_error();
@@ -113,7 +117,7 @@ static void decode(struct http_request *r) {
     if (rc == 0)
         rc = es_append_decode(r->body.at, r->body.len, &request, r->batch, err);
     es_buffer_release(&r->body);
-    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_node(r) && check_history(r))
+    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_node(r) && check_history(r) && check_archives(r))
         sv_append(r, r->batch,
                   (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
                       (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
@@ -161,6 +165,7 @@ static const struct es_option appending[] = {
     {0, "address", "TEXT", "stands for the store in messages", .flags = ES_REST | ES_REQUIRED},
     {0, "check", NULL, "check events against their schemas, even if these are not enforced", .flags = ES_REST},
     {0, "by-source", NULL, "identify CloudEvents by id and source", .flags = ES_REST},
+    {0, "refuse-archived", NULL, "409 if one of the streams has archived events", .flags = ES_REST},
     {0, "at-once", NULL, "503 if this node lacks its daemon or its leader", .flags = ES_REST},
     {0, "abandon", NULL, "if it loses them later, report an unknown outcome without waiting", .flags = ES_REST},
     {0, "bookmark", "BOOKMARK",
