@@ -15,8 +15,8 @@ struct events {
     struct esdb_query query; /* of the cursor */
     uint64_t since_position;
     uint64_t rows;
-    uint64_t checked_distance; /* strict: no event is missing before this distance_read() */
-    bool has_all_ids;          /* strict: found out before the first row */
+    uint64_t checked_distance; /* no event is missing before this distance_read() */
+    bool has_all_ids;          /* found out before the first row */
     bool has_first_version;    /* of those that the query asks for */
     int last_result;           /* of the cursor */
 };
@@ -122,7 +122,10 @@ static struct sql_range range_up_to(const struct sql_cursor *c, uint64_t distanc
         q.to_position = q.from_position + distance;
     q.from_position = MAX(q.from_position, s->since_position);
     /* With `since`, the cursor reports removals itself. Retention removes a stream's oldest events first. */
-    return (struct sql_range){q, has(c, SQL_SINCE) || (s->has_first_version && sql_names_one_stream(&q))};
+    return (struct sql_range){.query = q,
+                              .has_start =
+                                  s->query.from_position > 0 || s->query.from_version > 0 || s->query.since_us > 0,
+                              .only_losses = has(c, SQL_SINCE) || (s->has_first_version && sql_names_one_stream(&q))};
 }
 
 static bool may_lack_events(const struct sql_cursor *c) {
@@ -130,30 +133,47 @@ static bool may_lack_events(const struct sql_cursor *c) {
     return s->cursor && s->last_result >= 0 && !(c->options.ignore & ESDB_IGNORE_REMOVALS) && !has_found_all(s);
 }
 
+static struct sql_range range_passed(const struct sql_cursor *c) {
+    const struct events *s = c->state;
+    return range_up_to(c, s->last_result == ESDB_END ? UINT64_MAX : distance_read(c));
+}
+
 /* Only now is it known how far SQLite has read: the newest ten events are complete without the oldest ones. */
 static void finish(struct sql_cursor *c) {
-    const struct events *s = c->state;
     if (!may_lack_events(c))
         return;
-    const struct sql_range passed = range_up_to(c, s->last_result == ESDB_END ? UINT64_MAX : distance_read(c));
+    const struct sql_range passed = range_passed(c);
     sql_warn_of_range(c, &passed);
 }
 
-/* SQLite may stop after any row, and then it is too late to fail. So a strict table checks the range before it gives a row. It
+static int check_passed(struct sql_cursor *c, struct esdb_error *err) {
+    const struct sql_range passed = range_passed(c);
+    const int rc = sql_check_range(c, &passed, err);
+    if (rc == 0 && c->options.is_strict)
+        sql_warn_of_range(c, &passed);
+    return rc;
+}
+
+/* SQLite may stop after any row, and then it is too late to fail. So the table checks the range before it gives a row. It
  * looks as far ahead as it can, so that few rows need a check. */
-static void check_before_row(struct sql_cursor *c) {
+static int check_before_row(struct sql_cursor *c, struct esdb_error *err) {
     struct events *s = c->state;
     const uint64_t distance = distance_read(c);
     if (distance < s->checked_distance)
-        return;
+        return 0;
     for (uint64_t ahead = s->query.to_position - s->query.from_position; ahead > 0; ahead /= 2) {
         const struct sql_range range = range_up_to(c, distance + ahead);
         if (!sql_range_is_doubtful(c, &range)) {
             s->checked_distance = distance + ahead + 1;
-            return;
+            return 0;
         }
     }
-    finish(c);
+    return check_passed(c, err);
+}
+
+static int check_at_end(struct sql_cursor *c, struct esdb_error *err) {
+    const struct events *s = c->state;
+    return s->checked_distance > s->query.to_position - s->query.from_position ? 0 : check_passed(c, err);
 }
 
 /* Returns whether the query will find all ids that it names, so that nothing is missing. */
@@ -162,7 +182,7 @@ static bool will_find_all_ids(struct sql_cursor *c) {
     struct esdb_event e;
     esdb_cursor *cursor;
     size_t found = 0;
-    if (s->query.id_count == 0 || esdb_cursor_resume(c->db, &s->query, NULL, 0, &cursor, NULL) != 0)
+    if (esdb_cursor_resume(c->db, &s->query, NULL, 0, &cursor, NULL) != 0)
         return false;
     while (found < s->query.id_count && esdb_cursor_next(cursor, &e, NULL) == 0)
         found++;
@@ -172,15 +192,16 @@ static bool will_find_all_ids(struct sql_cursor *c) {
 
 static int next(struct sql_cursor *c, struct esdb_error *err) {
     struct events *s = c->state;
-    if (c->options.is_strict && s->rows == 0)
+    if (s->rows == 0 && s->query.id_count > 1) /* a single id is settled by its row */
         s->has_all_ids = will_find_all_ids(c);
     s->last_result = esdb_cursor_next(s->cursor, &s->event, err);
     s->rows += s->last_result == 0;
     s->has_first_version |= s->last_result == 0 && s->event.version == s->query.from_version;
-    if (c->options.is_strict && s->last_result == ESDB_END)
-        finish(c);
-    else if (c->options.is_strict && may_lack_events(c))
-        check_before_row(c);
+    if (!may_lack_events(c))
+        return s->last_result;
+    const int rc = s->last_result == ESDB_END ? check_at_end(c, err) : check_before_row(c, err);
+    if (rc < 0)
+        s->last_result = rc;
     return s->last_result;
 }
 

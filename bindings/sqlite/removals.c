@@ -1,4 +1,4 @@
-/* removals.c: warns of a result that lacks events which were removed, or which a salvage has lost. */
+/* removals.c: refuses a result, or warns of it, if it lacks events which were removed, or which a salvage has lost. */
 #include <string.h>
 
 #include "bindings/sqlite/table.h"
@@ -44,12 +44,22 @@ static bool is_whole_stream(esdb *db, const struct esdb_query *q) {
     return rc == ESDB_ENOTFOUND || (rc == 0 && info.count == info.last_version + 1);
 }
 
-/* This and the next return as esdb_range_lacks(), but 0 once the cursor has given its warning. */
-static int find_removals(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+/* These return as esdb_range_lacks(). */
+static int find_removals(struct sql_cursor *c, const struct sql_range *range, enum esdb_lack reason,
+                         struct esdb_error *why) {
     const struct esdb_query *q = &range->query;
-    if (range->only_losses || c->removals.has_warned || is_after_all_removals(c, q) || is_whole_stream(c->db, q))
+    if (range->only_losses || is_after_all_removals(c, q) || is_whole_stream(c->db, q))
         return 0;
-    return esdb_range_lacks(c->db, q, ESDB_LACK_REMOVED, why);
+    return esdb_range_lacks(c->db, q, reason, why);
+}
+
+static int find_archived(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+    return c->options.flags & ESDB_NO_ARCHIVE ? 0 : find_removals(c, range, ESDB_LACK_ARCHIVED, why);
+}
+
+static int find_destroyed(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+    const bool is_settled = c->removals.is_accepted || (c->removals.has_warned && !range->has_start);
+    return is_settled ? 0 : find_removals(c, range, ESDB_LACK_DESTROYED, why);
 }
 
 /* The many rounds of a join share one check of the whole store. */
@@ -67,7 +77,10 @@ static int find_losses(struct sql_cursor *c, const struct sql_range *range, stru
 }
 
 bool sql_range_is_doubtful(struct sql_cursor *c, const struct sql_range *range) {
-    return find_removals(c, range, NULL) != 0 || find_losses(c, range, NULL) != 0;
+    const bool is_strict = c->options.is_strict;
+    return find_archived(c, range, NULL) != 0 ||
+           ((is_strict || range->has_start) && find_destroyed(c, range, NULL) != 0) ||
+           (is_strict && find_losses(c, range, NULL) != 0);
 }
 
 static void warn(const char *name, int found, const struct esdb_error *why, const char *effect) {
@@ -81,16 +94,43 @@ static void warn(const char *name, int found, const struct esdb_error *why, cons
     (void)esdb_warn(name, text, NULL);
 }
 
+/* Returns whether the range lacks destroyed events, and the audience has not accepted that. */
+static bool warn_of_destroyed(struct sql_cursor *c, const struct sql_range *range) {
+    struct esdb_error why = {0};
+    const unsigned before = c->warnings;
+    const int found = find_destroyed(c, range, &why);
+    if (found == 0)
+        return false;
+    warn("removed-events", found, &why, "");
+    c->removals.has_warned = true;
+    c->removals.is_accepted = c->warnings == before;
+    return !c->removals.is_accepted;
+}
+
+int sql_check_range(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int found = find_archived(c, range, &why);
+    if (found < 0)
+        return SQL_FAIL(err, found, "cannot tell whether events were archived: %s", why.text);
+    if (found > 0)
+        return SQL_FAIL(
+            err, ESDB_EINCOMPLETE,
+            "%s: has archived events, which SQL cannot read; if only the log counts, add the option 'no-archive'",
+            why.stream_id);
+    if (range->has_start && warn_of_destroyed(c, range))
+        return SQL_FAIL(
+            err, ESDB_EINCOMPLETE,
+            "the selected range reaches events that were removed; to accept the result even so, add the option "
+            "'no-warn=removed-events'");
+    return 0;
+}
+
 void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range) {
-    struct esdb_error lost = {0}, removed = {0};
-    int found = find_losses(c, range, &lost);
+    struct esdb_error lost = {0};
+    const int found = find_losses(c, range, &lost);
     if (found != 0) {
         c->removals.is_done_with_losses = true;
         warn("lost-events", found, &lost, ", so the result may be incomplete");
     }
-    found = find_removals(c, range, &removed);
-    if (found != 0) {
-        c->removals.has_warned = true;
-        warn("removed-events", found, &removed, "");
-    }
+    (void)warn_of_destroyed(c, range);
 }

@@ -66,8 +66,9 @@ int sql_statement_share_end(struct sql_cursor *c) {
 
 /* SQLite's log alone would reach hardly anyone: it is off in the shell, and Python cannot turn it on. */
 void sql_statement_warn(void *cursor, const char *text) {
-    const struct sql_cursor *c = cursor;
+    struct sql_cursor *c = cursor;
     struct sql_statement *s = c->statement;
+    c->warnings++;
     const char *bracket = strrchr(text, '[');
     const char *name = bracket ? bracket : text;
     if (s->warned && strstr(s->warned, name))

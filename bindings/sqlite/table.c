@@ -131,6 +131,8 @@ static int parse_options(struct sql_cursor *c, const char *at, sqlite3_str *no_w
             o->flags |= ESDB_WITH_SYSTEM;
         else if (strcmp(word, "erasures") == 0)
             o->flags |= ESDB_WITH_ERASURES;
+        else if (strcmp(word, "no-archive") == 0)
+            o->flags |= ESDB_NO_ARCHIVE;
         else if (strcmp(word, "ignore-removals") == 0)
             o->ignore |= ESDB_IGNORE_REMOVALS;
         else

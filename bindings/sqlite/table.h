@@ -40,7 +40,8 @@ struct sql_wanted {
 /* What a cursor has learnt about the removals in its store; see removals.c. */
 struct sql_removals {
     unsigned checks, loss_checks;
-    bool has_warned, is_done_with_losses;
+    bool has_warned, is_accepted; /* about destroyed events */
+    bool is_done_with_losses;
     uint64_t whole_from_position, whole_from_us;
 };
 
@@ -56,6 +57,7 @@ struct sql_cursor {
     struct sql_options options;
     char *options_text;            /* from which they and the audience were made; owned; NULL: they were not yet */
     struct esdb_audience audience; /* of the thread while a method of this cursor runs */
+    unsigned warnings;             /* that the audience has not accepted */
     struct sql_wanted wanted[SQL_KEYS_MAX];
     bool wants_nothing; /* no further row can match */
     bool is_reversed, has_ended;
@@ -95,12 +97,17 @@ void sql_plan_clear(struct sql_cursor *c);
 /* The events that a round has passed. */
 struct sql_range {
     struct esdb_query query;
+    bool has_start;   /* the statement has a lower bound for positions, versions or times */
     bool only_losses; /* removals are ruled out, or reported in another way */
 };
 
-/* Warns if events of the range were removed or lost, once for each cursor. The second only tells whether the first would warn. */
-void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range);
+/* Fails if the statement must not go on without the range's missing events: they are archived, or they were destroyed although the
+ * statement names a start. The second only tells whether the first would fail, or whether a strict table would. */
+int sql_check_range(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *err);
 bool sql_range_is_doubtful(struct sql_cursor *c, const struct sql_range *range);
+
+/* Warns if events of the range were destroyed or lost, once for each cursor. */
+void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range);
 
 /* Sets the text of an error, and evaluates to its code. */
 #define SQL_FAIL(err, code, ...) (sqlite3_snprintf(sizeof((err)->text), (err)->text, __VA_ARGS__), (code))

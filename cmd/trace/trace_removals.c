@@ -11,7 +11,6 @@
 #include "libcore/base/warning.h"
 #include "libcore/ops/reader_checks.h"
 
-#define ADVICE "a trace omits archives, but a read with --with-archive and --where KEY=ID searches them"
 #define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
 
 struct stream {
@@ -23,7 +22,10 @@ void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db) {
     *r = (struct cmd_trace_removals){.db = db, .first_us = UINT64_MAX};
     esdb_query_init(&r->range);
     r->range.flags = ESDB_ALL;
-    r->is_wanted = es_wants_mention_of_removals() && esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
+    if (es_wants_mention_of_removals())
+        r->is_wanted = esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
+    else if (!cmd_has("no-archive"))
+        r->is_wanted = esdb_range_lacks(db, &r->range, ESDB_LACK_ARCHIVED, NULL) != 0;
 }
 
 static int by_text(const void *a, const void *b) {
@@ -59,33 +61,64 @@ void cmd_trace_removals_add(struct cmd_trace_removals *r, struct esdb_text strea
     r->last_us = MAX(r->last_us, epoch_us);
 }
 
-void cmd_trace_removals_end(struct cmd_trace_removals *r) {
-    esdb *db = r->db;
-    const struct esdb_text streams = cmd_buffer_text(&r->streams);
-    struct esdb_query own = r->range;
+/* Returns whether it has said anything. */
+static bool mention_destroyed(const struct cmd_trace_removals *r, struct esdb_query own) {
     struct esdb_error why = {0};
     char text[ES_WARNING_ROOM];
 
-    own.flags = ESDB_LITERAL;
-    own.streams = (const void *)r->streams.at;
-    own.stream_count = streams.len / sizeof *own.streams;
-    if (own.stream_count > 0 && r->is_correlation && !r->is_at_border)
+    if (r->is_correlation && !r->is_at_border)
         own.since_us = r->first_us - MIN(r->first_us, r->last_us - r->first_us + PAUSE_US);
 
-    const int rc = own.stream_count > 0 ? esdb_range_lacks(db, &own, ESDB_LACK_REMOVED, &why) : 0;
+    const int rc = esdb_range_lacks(r->db, &own, ESDB_LACK_DESTROYED, &why);
 
-    if (r->is_wanted) { /* the message follows the trace */
-        cmd_print_flush(cmd_stdout());
-        cmd_out_flush(cmd_stdout());
-    }
-    if (rc < 0)
-        snprintf(text, sizeof text, "cannot tell whether events were removed: %s", why.text);
-    else
-        snprintf(text, sizeof text, "%s (%s)", why.text, ES_ADVICE(ADVICE));
+    snprintf(text, sizeof text, "%s%s", rc < 0 ? "cannot tell whether events were removed: " : "", why.text);
     if (rc != 0)
         es_mention_removal(text);
-    else if (r->is_wanted && es_is_watched() && esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) == 1)
-        es_hint("events were removed from the store; %s", ES_ADVICE(ADVICE));
+    return rc != 0;
+}
+
+static void hint_at_other_streams(const struct cmd_trace_removals *r) {
+    if (!cmd_has("no-archive") && esdb_range_lacks(r->db, &r->range, ESDB_LACK_ARCHIVED, NULL) == 1)
+        es_hint("events were archived; %s",
+                ES_ADVICE("a trace omits archives, but a read with --where KEY=ID searches them"));
+    else if (esdb_range_lacks(r->db, &r->range, ESDB_LACK_DESTROYED, NULL) == 1)
+        es_hint("events were removed from the store");
+}
+
+/* Returns an exit status. */
+static int refuse_archived(esdb *db, const struct esdb_query *own) {
+    struct esdb_error err = {0};
+    const int rc = cmd_has("no-archive") ? 0 : esdb_range_lacks(db, own, ESDB_LACK_ARCHIVED, &err);
+
+    if (rc != 1)
+        return cmd_report(rc, &err);
+    cmd_message("%s: has archived events, which a trace cannot read; %s", err.stream_id,
+                ES_ADVICE("if only the log counts, add --no-archive"));
+    return ES_EXIT_INCOMPLETE;
+}
+
+static int judge(const struct cmd_trace_removals *r) {
+    struct esdb_query own = r->range;
+
+    own.flags = ESDB_LITERAL;
+    own.streams = (const void *)r->streams.at;
+    own.stream_count = cmd_buffer_text(&r->streams).len / sizeof *own.streams;
+    cmd_print_flush(cmd_stdout()); /* the message follows the trace */
+    cmd_out_flush(cmd_stdout());
+
+    const int status = own.stream_count > 0 ? refuse_archived(r->db, &own) : 0;
+
+    if (status != 0 || !es_wants_mention_of_removals())
+        return status;
+    if (!(own.stream_count > 0 && mention_destroyed(r, own)) && es_is_watched())
+        hint_at_other_streams(r);
+    return 0;
+}
+
+int cmd_trace_removals_end(struct cmd_trace_removals *r) {
+    const int status = r->is_wanted ? judge(r) : 0;
+
     tdestroy(r->names, free);
     es_buffer_release(&r->streams);
+    return status;
 }

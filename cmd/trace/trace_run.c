@@ -27,7 +27,7 @@ static uint64_t position_of(const struct cmd_trace_request *r, const char *id) {
 }
 
 /* In the graph of an event, only effects can be missing unnoticed, and they follow its first event. */
-static void warn_of_removals(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
+static int check_removals(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
     struct cmd_trace_removals removals;
     struct esdb_trace_info info;
     uint64_t first = UINT64_MAX;
@@ -44,7 +44,7 @@ static void warn_of_removals(const struct cmd_trace_request *r, const esdb_trace
         removals.range.from_position = first;
     else
         removals.is_correlation = true;
-    cmd_trace_removals_end(&removals);
+    return cmd_trace_removals_end(&removals);
 }
 
 /* ---- printing events ---- */
@@ -109,8 +109,7 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
         }
     }
     esdb_cursor_close(cursor);
-    cmd_trace_removals_end(&removals);
-    return status;
+    return worse(status, cmd_trace_removals_end(&removals));
 }
 
 /* Prints the events at the given positions, in this order or reversed. */
@@ -328,7 +327,7 @@ int cmd_trace_effects(struct cmd_trace_request *r, char **ids) {
     if (status != 0)
         return status;
     status = print_nodes(r, t, ids[0]);
-    warn_of_removals(r, t, ids[0]);
+    status = worse(status, check_removals(r, t, ids[0]));
     esdb_trace_close(t);
     return worse(status, report_damage(r));
 }
@@ -432,7 +431,7 @@ int cmd_trace_graph(struct cmd_trace_request *r, char **ids) {
     else
         status = print_nodes(r, t, ids[0]);
     cmd_out_flush(out);
-    warn_of_removals(r, t, ids[0]);
+    status = worse(status, check_removals(r, t, ids[0]));
     status = worse(status, report_gaps(r, t));
     esdb_trace_close(t);
     return status;

@@ -39,13 +39,15 @@ ESDB_API int esdb_query_check(esdb *db, const struct esdb_query *q, const char *
                               struct esdb_error *err);
 
 enum esdb_lack {
-    ESDB_LACK_REMOVED, /* retention or a truncation has removed events that would be visible otherwise */
-    ESDB_LACK_UNREAD,  /* retention has overtaken a reader that continues at the start of the range */
-    ESDB_LACK_LOST     /* a salvage could not recover events */
+    ESDB_LACK_REMOVED,  /* retention or a truncation has removed events that would be visible otherwise */
+    ESDB_LACK_UNREAD,   /* retention has overtaken a reader that continues at the start of the range */
+    ESDB_LACK_LOST,     /* a salvage could not recover events */
+    ESDB_LACK_ARCHIVED, /* as ESDB_LACK_REMOVED, but only events that were archived */
+    ESDB_LACK_DESTROYED /* likewise, but only the others */
 };
 
 /* Checks whether the streams and ranges of a query lack events for this reason. 0: no. 1: yes; err->text says so for the first
- * such stream. Filters by type or content are not considered, since nothing records what the events contained. */
+ * such stream. Of the filters, only types count, where a removal has recorded them; ESDB_LACK_UNREAD and _LOST ignore those too. */
 ESDB_API int esdb_range_lacks(esdb *db, const struct esdb_query *q, enum esdb_lack reason, struct esdb_error *err);
 
 #endif

@@ -335,6 +335,11 @@ int es_range_check(esdb *db, const struct esdb_query *q, struct es_range_check *
 }
 
 int esdb_range_lacks(esdb *db, const struct esdb_query *q, enum esdb_lack reason, struct esdb_error *err) {
-    const int rc = es_range_check(db, q, &(struct es_range_check){.reason = reason}, err);
+    struct es_range_check check = {.reason = reason,
+                                   .only_archived = reason == ESDB_LACK_ARCHIVED,
+                                   .reads_archives = reason == ESDB_LACK_DESTROYED};
+    if (check.only_archived || check.reads_archives)
+        check.reason = ESDB_LACK_REMOVED;
+    const int rc = es_range_check(db, q, &check, err);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }

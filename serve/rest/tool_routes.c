@@ -135,7 +135,7 @@ static void trace_events(struct http_request *r) {
 #define TRACE_GRAPH(command, options, id, summary, type)                                            \
     {                                                                                               \
         "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command options, sv_run_tool, \
-            .parameters = {{es_trace_graph_options, "by max"}, FRESH}, .gives = type                \
+            .parameters = {{es_trace_graph_options, "by max no-archive"}, FRESH}, .gives = type     \
     }
 
 const struct http_route sv_tool_routes[] = {
@@ -184,20 +184,20 @@ const struct http_route sv_tool_routes[] = {
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",
      "esdb-snapshot prune", sv_run_tool, .parameters = {{es_snapshot_choice_options, "keep"}}, .gives = HTTP_JSON},
 
-    TRACE_EVENTS("effects", "traceEffects", "Events that an event caused", "all max"),
-    TRACE_EVENTS("cause", "traceCause", "The event that caused an event", "max"),
-    TRACE_EVENTS("chain", "traceChain", "The causes of an event, from the root to the event itself", "max"),
-    TRACE_EVENTS("ancestors", "traceAncestors", "The causes of an event, in order of position", "max"),
-    TRACE_EVENTS("correlated", "traceCorrelated", "Events with a correlation_id", ""),
-    TRACE_EVENTS("actor", "traceActor", "Events with an actor_id", ""),
-    TRACE_EVENTS("topo", "traceTopo", "The events of a graph, causes first", "by max"),
-    TRACE_EVENTS("roots", "traceRoots", "The events of a graph that have no cause", "by max"),
-    TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", "by max"),
+    TRACE_EVENTS("effects", "traceEffects", "Events that an event caused", "all max no-archive"),
+    TRACE_EVENTS("cause", "traceCause", "The event that caused an event", "max no-archive"),
+    TRACE_EVENTS("chain", "traceChain", "The causes of an event, from the root to the event itself", "max no-archive"),
+    TRACE_EVENTS("ancestors", "traceAncestors", "The causes of an event, in order of position", "max no-archive"),
+    TRACE_EVENTS("correlated", "traceCorrelated", "Events with a correlation_id", "no-archive"),
+    TRACE_EVENTS("actor", "traceActor", "Events with an actor_id", "no-archive"),
+    TRACE_EVENTS("topo", "traceTopo", "The events of a graph, causes first", "by max no-archive"),
+    TRACE_EVENTS("roots", "traceRoots", "The events of a graph that have no cause", "by max no-archive"),
+    TRACE_EVENTS("leaves", "traceLeaves", "The events of a graph that have no effect", "by max no-archive"),
     {"GET", "/traces/path/{id}/{to}", "tracePath", "The events from a cause to an effect", "esdb-trace path",
      trace_events,
      .parameters = {HTTP_ALL(es_trace_list_options),
                     HTTP_ALL(es_output_options),
-                    {es_trace_graph_options, "max"},
+                    {es_trace_graph_options, "max no-archive"},
                     FRESH,
                     HTTP_ARGUMENTS},
      .gives = HTTP_LINES, .negotiates = true},

@@ -138,14 +138,16 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     requests
     printf '{"stream_id":"%s","event_id":"%s","metadata":{"correlation_id":"%s"%s}}\n' \
         a a0 old '' a a1 old '' a a2 old ',"causation_id":"a1"' b b0 new '' | esdb-append -q -t Step
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive a
+    esdb-scavenge -q --no-require-snapshot --before-version 1 a
     heard_by strict 'in the selected range' esdb-trace correlated old
     heard_by strict 'in the selected range' esdb-trace stats old
-    heard_by person 'omits archives' esdb-trace correlated new
+    heard_by person 'were removed from the store' esdb-trace correlated new
     heard_by nobody esdb esdb-trace correlated old -r -n 1
     heard_by nobody esdb esdb-trace effects a1
     heard_by nobody esdb esdb-trace tree a2
-    assert_equal "$(esdb-read --all --with-archive --where correlation_id=old --count)" 3
+    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive a
+    heard_by everybody 'a: has archived events' esdb-trace correlated old
+    heard_by person 'omits archives' esdb-trace correlated new
 }
 
 @test "a correlation is only in doubt near the removed events of its streams" {
@@ -163,9 +165,9 @@ log   long   900
 log   recent 901
 order slow   902
 END
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive log order
+    esdb-scavenge -q --no-require-snapshot --before-version 1 log order
     for view in correlated tree; do
-        heard_by person 'omits archives' esdb-trace $view recent
+        heard_by person 'were removed from the store' esdb-trace $view recent
         for id in near long slow; do
             heard_by strict 'in the selected range' esdb-trace $view $id
         done

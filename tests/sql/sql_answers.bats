@@ -40,7 +40,7 @@ warns() {
     warns 1 "SELECT count(*) FROM $all"
     assert_output 3
     warns 2 "SELECT count(*) FROM $all" "SELECT sum(version) FROM $all"
-    for rest in "WHERE stream_id = 'a'" "WHERE stream_id GLOB 'a*'" "WHERE stream_id IN ('a', 'b')" 'WHERE position = 1' \
+    for rest in "WHERE stream_id = 'a'" "WHERE stream_id GLOB 'a*'" "WHERE stream_id IN ('a', 'b')" \
         "WHERE event_id = 'gone'" 'LIMIT 1' 'ORDER BY position DESC' "x JOIN $all y USING (stream_id)" \
         "UNION ALL SELECT * FROM $all" "x WHERE (SELECT count(*) FROM $all y WHERE y.position <= x.position) > 0"; do
         warns 1 "SELECT * FROM $all $rest"
@@ -51,8 +51,10 @@ warns() {
         warns 0 "SELECT * FROM $all $rest"
     done
     # The last of many rounds of a join.
-    for rest in '1 1' '2 0'; do
-        warns "${rest#* }" "SELECT count(*) FROM json_each('[$(seq -s , 40 -1 "${rest% *}")]') CROSS JOIN $all WHERE position >= value"
+    warns 0 "SELECT count(*) FROM json_each('[$(seq -s , 40 -1 2)]') CROSS JOIN $all WHERE position >= value"
+    for rest in "json_each('[$(seq -s , 40 -1 1)]') CROSS JOIN $all WHERE position >= value" "$all WHERE position = 1"; do
+        run ! sql "SELECT count(*) FROM $rest"
+        assert_output --partial 'the selected range reaches events that were removed'
     done
     warns 0 "SELECT count(*) FROM esdb_events('s', '', '', 'ignore-removals')"
     esdb-scavenge -q --before-version 3 --no-require-snapshot a
