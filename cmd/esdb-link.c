@@ -90,10 +90,13 @@ static const struct action *parse(struct link_request *r, struct cmd_args *args)
         cmd_usage_error("%s: too many arguments", a->name);
     if (r->timeout_ms > 0 && !r->program)
         cmd_usage_error("--jq-timeout needs --jq or --jq-file");
+    if (cmd_has("no-archive") && !r->program)
+        cmd_usage_error("--no-archive needs --jq or --jq-file; a link without a program copies nothing");
     esdb_query_init(&r->selection);
     if (r->action == LINK_CREATE) {
         cmd_intend_change();
         cmd_select(&r->selection, r->names + 1, r->count - 1);
+        r->selection.flags |= cmd_has("no-archive") ? ESDB_NO_ARCHIVE : 0;
     }
     return a;
 }

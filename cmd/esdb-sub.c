@@ -92,6 +92,7 @@ static void check(const struct sub_request *r, int count) {
 static void parse(struct sub_request *r, struct cmd_args *args) {
     r->json = cmd_records_wanted();
     r->force = cmd_has("force");
+    r->no_archive = cmd_has("no-archive");
     r->dry_run = cmd_has("dry-run");
     r->all = cmd_has("every");
     r->nagios = cmd_has("nagios");
@@ -110,6 +111,7 @@ static void parse(struct sub_request *r, struct cmd_args *args) {
     cmd_intend_change();
     esdb_query_init(&r->query);
     cmd_select(&r->query, args->operands + 2, args->count - 2);
+    r->query.flags |= r->no_archive ? ESDB_NO_ARCHIVE : 0;
     if (r->group && r->query.partitions > 0) /* which may be those of a link */
         cmd_usage_error("--group and --partition are mutually exclusive; use only one of them");
 }

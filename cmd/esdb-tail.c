@@ -231,6 +231,8 @@ int main(int argc, char **argv) {
     if (cmd_is_served())
         t.cursor_file = cmd_client_variable("CURSOR_FILE"); /* only for messages */
     parse(&t, &args);
+    t.o.ignores_archives = cmd_has("no-archive");
+    t.q.flags |= t.o.ignores_archives ? ESDB_NO_ARCHIVE : 0;
     es_audience()->follows = true;
     if (cmd_tail_follows(&t) &&
         !cmd_client_variable("MAY_MOVE")) /* such a client would rather begin at another address */

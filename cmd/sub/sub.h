@@ -12,7 +12,7 @@ enum { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN }; /* exit sta
 /* The parsed command line. */
 struct sub_request {
     enum sub_action action;
-    bool json, force, dry_run, all, nagios, exit_status;
+    bool json, force, no_archive, dry_run, all, nagios, exit_status;
     bool has_max, has_warn;
     uint64_t max, warn;
     struct esdb_query query; /* create: the selector */

@@ -180,7 +180,8 @@ static void hint_at_times(esdb *db, esdb_subscription *s, uint64_t start_us) {
 int cmd_sub_seek(esdb *db, const struct sub_request *r, char **operands, int count) {
     const char *name = operands[0];
     const struct es_from from = parse_seek(operands[count - 1]);
-    struct es_seek seek = {.epoch_us = from.epoch_us, .flags = r->force ? ESDB_FORCE : 0};
+    struct es_seek seek = {.epoch_us = from.epoch_us,
+                           .flags = (r->force ? ESDB_FORCE : 0) | (r->no_archive ? ESDB_NO_ARCHIVE : 0)};
     struct esdb_error err = {0};
     esdb_subscription *s = NULL;
     int rc = r->dry_run ? 0 : es_confirm_before_look(db, &err);

@@ -48,6 +48,7 @@ struct es_consumer {
     struct es_consumer_hooks hooks;
     struct es_claim given_up; /* on another node; not for a group, whose members share a lease */
     uint64_t limit;           /* it ends after this many events; 0: none. Not for a group */
+    bool ignores_archives;    /* as ESDB_NO_ARCHIVE in the query, which there may not be */
     bool is_dry_run;          /* it is opened by es_preview_open() */
 
     struct esdb_error err;
@@ -122,6 +123,10 @@ static inline struct esdb_text es_consumer_name(const struct es_consumer *c) {
 /* Returns whether opening moves an existing checkpoint. */
 static inline bool es_consumer_seeks(const struct es_consumer *c) {
     return c->o->change && c->o->seek && !c->has_created;
+}
+
+static inline unsigned es_consumer_seek_flags(const struct es_consumer *c) {
+    return c->ignores_archives || (c->o->query && c->o->query->flags & ESDB_NO_ARCHIVE) ? ESDB_NO_ARCHIVE : 0;
 }
 
 static inline bool es_consumer_stopped(const struct es_consumer *c) {

@@ -99,7 +99,8 @@ static int check_parts(struct es_consumer *c, const struct esdb_subscription_inf
 /* Changes the subscription as requested. It must be held or, if it is partitioned, none of its partitions may be
  * held. */
 static int change(struct es_consumer *c, bool differ) {
-    struct es_seek seek = {.epoch_us = c->o->from_us, .query = differ ? c->o->query : NULL};
+    struct es_seek seek = {
+        .epoch_us = c->o->from_us, .query = differ ? c->o->query : NULL, .flags = es_consumer_seek_flags(c)};
 
     if (!es_consumer_seeks(c))
         return differ ? esdb_subscription_change(c->sub, c->o->query, 0, &c->err) : 0;

@@ -41,6 +41,7 @@ static struct esdb_consumer consumer_for(esdb *db, const struct es_follower_opti
                                         .hooks = o->hooks,
                                         .given_up = o->given_up,
                                         .limit = o->limit,
+                                        .ignores_archives = o->ignores_archives,
                                         .is_dry_run = o->is_dry_run,
                                         .cursor = o->cursor},
                                   .max = o->queue.max,

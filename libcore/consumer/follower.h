@@ -24,8 +24,9 @@ struct es_follower_options {
     bool has_queue_max;            /* for commands only if this is set */
     uint64_t backoff_max_ms;
     struct es_parking parking;
-    bool is_dry_run; /* es_follower_print() shows what waits, and nothing is held or saved; needs `once` */
-    bool is_verbose; /* tell of each failed attempt */
+    bool ignores_archives; /* as in struct es_consumer */
+    bool is_dry_run;       /* es_follower_print() shows what waits, and nothing is held or saved; needs `once` */
+    bool is_verbose;       /* tell of each failed attempt */
 };
 
 /* Pointers are valid until the follower is closed. */

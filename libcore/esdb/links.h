@@ -19,8 +19,8 @@ struct esdb_link_definition {
 /* Creates a link, which is started. Returns 1 if it was created although selected events from `start` on were truncated
  * and are missing from it; err->text names the first such stream. ESDB_ECONFLICT: the link exists, or the stream of a
  * deleted one does. ESDB_EUSAGE: invalid selection or program, or the link would read its own output; the message names
- * the cycle. ESDB_EINVALID: invalid name. ESDB_ENOTFOUND: `start` is beyond the end of the store. Other errors as for
- * esdb_append(). */
+ * the cycle. ESDB_EINVALID: invalid name. ESDB_ENOTFOUND: `start` is beyond the end of the store. ESDB_EINCOMPLETE: its
+ * program would miss archived events, and the selection lacks ESDB_NO_ARCHIVE. Other errors as for esdb_append(). */
 ESDB_API int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_definition *d,
                               struct esdb_error *err);
 

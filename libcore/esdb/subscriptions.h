@@ -53,8 +53,9 @@ ESDB_API int esdb_subscription_open(esdb *db, struct esdb_text name, uint32_t pa
                                     struct esdb_error *err);
 
 /* Creates and opens a subscription. parts: number of partitions, or 0. An invalid query is rejected before anything is
- * recorded. ESDB_ECONFLICT: it already exists. ESDB_ENOTFOUND: `start` is beyond the end of the store. Other errors as
- * for esdb_cursor_open() and esdb_append(). */
+ * recorded. ESDB_ECONFLICT: it already exists. ESDB_ENOTFOUND: `start` is beyond the end of the store.
+ * ESDB_EINCOMPLETE: it would miss archived events, and the query lacks ESDB_NO_ARCHIVE. Other errors as for
+ * esdb_cursor_open() and esdb_append(). */
 ESDB_API int esdb_subscription_create(esdb *db, struct esdb_text name, const struct esdb_query *q, uint64_t start,
                                       uint32_t parts, bool group, esdb_subscription **out, struct esdb_error *err);
 ESDB_API void esdb_subscription_close(esdb_subscription *s); /* releases it if held; NULL is allowed */
@@ -130,7 +131,7 @@ ESDB_API int esdb_subscription_ack(esdb_subscription *s, uint64_t position, stru
 
 /* Moves the subscription forwards or back to `position`. ESDB_EUNAVAILABLE: it is held, and flags lack ESDB_FORCE.
  * ESDB_ENOTFOUND: the position is beyond the end of the store, so that events appended before it would never be
- * delivered. */
+ * delivered. ESDB_EINCOMPLETE: it would miss archived events, and flags lack ESDB_NO_ARCHIVE. */
 ESDB_API int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err);
 
 /* Replaces the selector and keeps the position. Flags and errors as for esdb_subscription_seek(). */

@@ -15,6 +15,7 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/hidden.h"
+#include "libcore/store/log_only.h"
 
 /* Fills the batch with a change of the link, or leaves it empty. */
 typedef int (*decide_fn)(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err);
@@ -140,6 +141,17 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
     return d->program.at ? es_link_program_check(d->program, q->select, err) : 0;
 }
 
+/* Returns as es_link_lacks_history(), but only for events that are gone for good. A link without a program is read with the
+ * archives of its sources, and one with a program is refused if it would miss archived events. */
+static int check_history(esdb *db, const struct esdb_link_definition *d, struct esdb_error *err) {
+    struct esdb_query range = *d->selection;
+    const int rc = d->program.at ? es_refuse_archived_from(db, &range, d->start, "the program of a link", err) : 0;
+    range.from_position = d->start;
+    if (rc != 0 || esdb_range_lacks(db, &range, ESDB_LACK_DESTROYED, NULL) == 0)
+        return rc;
+    return es_link_lacks_history(db, d->selection, d->start, err);
+}
+
 int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_definition *d, struct esdb_error *err) {
     struct creation c = {.definition = d};
     struct esdb_error history = {0};
@@ -149,7 +161,7 @@ int esdb_link_create(esdb *db, struct esdb_text name, const struct esdb_link_def
         rc = esdb_selector_write(d->selection, &c.selector, err);
     if (rc < 0)
         return rc;
-    int lacks = es_link_lacks_history(db, d->selection, d->start, &history);
+    int lacks = check_history(db, d, &history);
     rc = lacks < 0 ? es_pass_on(err, lacks, &history) : change(db, name, "created", decide_create, &c, &earlier, err);
     if (earlier)
         es_warn_of_recreated_link(earlier, d, fmt_text(c.selector));

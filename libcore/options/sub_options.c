@@ -16,6 +16,12 @@ const struct es_option es_sub_create_options[] = {
     {0},
 };
 
+const struct es_option es_sub_start_options[] = {
+    {0, "no-archive", NULL, "begin there even though archived events are left out", .flags = ES_REMOTE,
+     .actions = "create, seek"},
+    {0},
+};
+
 const struct es_option es_sub_list_options[] = {
     {0, "exit-status", NULL, "exit with status 4 if the list is empty", .flags = ES_REMOTE,
      .rest_help = "404 if there is none", .actions = "list, parked"},
@@ -53,6 +59,7 @@ const struct es_option_group es_sub_groups[] = {{"Options for create", es_sub_cr
                                                 ES_GROUP_UPCAST,
                                                 ES_GROUP_ERASURES,
                                                 {"Filters, for create", es_filter_options},
+                                                {"Options for create and seek", es_sub_start_options},
                                                 {"Options for list and parked list", es_sub_list_options},
                                                 {"Options for lag and check", es_sub_lag_options},
                                                 {"Options for seek and remove", es_sub_change_options},

@@ -25,8 +25,8 @@ extern const struct es_option_group es_snapshot_groups[];
 extern const struct es_option es_snapshot_save_options[], es_snapshot_choice_options[];
 
 extern const struct es_option_group es_sub_groups[];
-extern const struct es_option es_sub_create_options[], es_sub_list_options[], es_sub_lag_options[],
-    es_sub_change_options[], es_sub_parked_options[];
+extern const struct es_option es_sub_create_options[], es_sub_start_options[], es_sub_list_options[],
+    es_sub_lag_options[], es_sub_change_options[], es_sub_parked_options[];
 
 extern const struct es_option_group es_trace_groups[];
 extern const struct es_option es_trace_graph_options[], es_trace_list_options[];

@@ -96,7 +96,7 @@ void es_seek_describe(const struct es_seek_effect *effect, const char *name, voi
     if (effect->skipped == 0 && effect->repeated == 0)
         say("%s: this neither skips nor replays an event", name);
     if (effect->lacks_archived)
-        say("%s: the replay leaves out archived events; esdb-read --with-archive prints them", name);
+        say("%s: the replay leaves out archived events; esdb-read prints them", name);
     else if (effect->lacks_removed)
         say("%s: the replay leaves out events that were removed from its streams", name);
 }
@@ -157,6 +157,8 @@ int es_seek_preview(esdb_subscription *s, const struct es_seek *seek, struct es_
     int rc = es_sub_check_start(s, seek->position, &checked, err);
     if (rc == 0)
         rc = es_sub_check_owner(s, err);
+    if (rc == 0)
+        rc = es_sub_check_replay(s, NULL, seek->position, seek->flags, err);
     if (rc == 0)
         rc = load_progress(s, &old, err);
     if (rc == 0)

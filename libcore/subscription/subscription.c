@@ -20,6 +20,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/log_only.h"
 #include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/parked.h"
@@ -519,6 +520,18 @@ int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checke
                    (unsigned long long)position, (unsigned long long)end);
 }
 
+int es_sub_check_replay(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
+                        struct esdb_error *err) {
+    esdb_selector *recorded = NULL;
+    if (s->is_of_fold || flags & ESDB_NO_ARCHIVE)
+        return 0;
+    int rc = q ? 0 : esdb_selector_read(fmt_text(s->record.selector), &recorded, err);
+    if (rc == 0)
+        rc = es_refuse_archived_from(s->db, q ? q : esdb_selector_query(recorded), position, "a subscription", err);
+    esdb_selector_close(recorded);
+    return rc;
+}
+
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
     int rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
     return rc < 0 ? rc : es_parked_drop_all(s->db, es_sub_name(s), err);
@@ -583,6 +596,8 @@ int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t posit
     struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
     int rc = es_sub_check_start(s, position, &c.checked, err);
     if (rc == 0)
+        rc = es_sub_check_replay(s, q, position, flags, err);
+    if (rc == 0)
         rc = es_parked_next_version(s->db, es_sub_name(s), &c.parked_before_seek, err);
     if (rc < 0)
         return rc;
@@ -612,6 +627,8 @@ int es_sub_draft(esdb *db, struct esdb_text name, const struct esdb_query *q, co
         rc = es_sub_check_start(s, record->start, &s->record.checked, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
+    if (rc == 0)
+        rc = es_sub_check_replay(s, q, record->start, 0, err);
     if (rc < 0) {
         esdb_subscription_close(s);
         return rc;

@@ -169,6 +169,11 @@ int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *
  * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */
 int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err);
 
+/* ESDB_EINCOMPLETE: a consumer that begins at the position would miss archived events, and neither the flags nor the query have
+ * ESDB_NO_ARCHIVE. q NULL: the recorded selector. */
+int es_sub_check_replay(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
+                        struct esdb_error *err);
+
 /* As esdb_subscription_seek(). Unless `q` is NULL, the same event replaces the selector, so that both change or neither does. */
 int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
                 struct esdb_error *err);

@@ -231,7 +231,9 @@ static void define(struct http_request *r, const struct esdb_query *q, const str
     if (rc == 0 && !exists && (rc = esdb_subscription_create(r->db, name, q, start, 0, false, &s, &err)) == 0)
         r->status = 201;
     else if (rc == 0 && (rc = esdb_subscription_open(r->db, name, 0, &s, &err)) == 0)
-        rc = adapt(r, s, q, (struct es_seek){.position = start, .epoch_us = from->epoch_us}, &err);
+        rc = adapt(r, s, q,
+                   (struct es_seek){.position = start, .epoch_us = from->epoch_us, .flags = q->flags & ESDB_NO_ARCHIVE},
+                   &err);
     esdb_subscription_close(s);
     if (rc == ESDB_END)
         sv_problem(r, 409, ES_EXIT_USAGE, "%s: exists with a different selector; --change replaces it%s", r->names[0],
@@ -253,8 +255,10 @@ static void create(struct http_request *r) {
     if (refused)
         sv_invalid(r, "%s cannot be used for a subscription over HTTP", refused);
     else if (sv_parse_query(r, NULL, &query) && sv_parse_from(r, &from) && sv_join_link(r, &query) &&
-             sv_allow_query(r, ESDB_STREAM_READ, &query.q) && sv_confirm(r) && sv_allow_selector(r, &exists))
+             sv_allow_query(r, ESDB_STREAM_READ, &query.q) && sv_confirm(r) && sv_allow_selector(r, &exists)) {
+        query.q.flags |= sv_parameter(r, "no-archive") ? ESDB_NO_ARCHIVE : 0;
         define(r, &query.q, &from, exists);
+    }
     sv_release_query(&query);
 }
 
@@ -301,6 +305,7 @@ const struct http_route sv_subscription_routes[] = {
                     HTTP_ALL(es_parse_options),
                     HTTP_ALL(es_erasure_options),
                     HTTP_ALL(es_sub_create_options),
+                    HTTP_ALL(es_sub_start_options),
                     {es_tail_named_options, "change"},
                     HTTP_ARGUMENTS}},
     {"POST", "/subscriptions/{name}/take", "takeEvents", "Take events of a subscription", "consume", begin_taking,
@@ -326,7 +331,8 @@ const struct http_route sv_subscription_routes[] = {
     {"DELETE", "/subscriptions/{name}", "removeSubscription", "Remove a subscription", "esdb-sub remove --json",
      change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(es_sub_change_options)}, .gives = HTTP_JSON},
     {"POST", "/subscriptions/{name}/seek", "seekSubscription", "Move a subscription", "esdb-sub seek --json",
-     change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(seeking), HTTP_ALL(es_sub_change_options)},
+     change_by_tool, HTTP_HOLDER,
+     .parameters = {HTTP_ALL(seeking), HTTP_ALL(es_sub_start_options), HTTP_ALL(es_sub_change_options)},
      .gives = HTTP_JSON},
     {"POST", "/subscriptions/{name}/checkpoint", "advanceSubscription", "Acknowledge all events up to a position",
      "esdb-sub ack --json", change_by_tool, HTTP_HOLDER, .parameters = {HTTP_ALL(last)}, .gives = HTTP_JSON},

@@ -89,10 +89,10 @@ everything() { esdb-read --all --system --count; }
     assert_line --partial 'moved from position 0 to 3'
     assert_line --partial 'skips 3 waiting events'
     esdb-scavenge -q --no-require-snapshot --keep 3 --archive s
-    run -0 as_if_watched handle m --change --from start --strict
+    run -0 as_if_watched handle m --change --from start --strict --no-archive
     assert_line --regexp 'replays 2 events.*--source'
     assert_line --partial 'leaves out archived events'
-    run -0 handle m --change --from start --strict
+    run -0 handle m --change --from start --strict --no-archive
     assert_output 123
 }
 

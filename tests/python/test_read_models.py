@@ -209,7 +209,7 @@ def test_one_process_holds_it_and_options_without_effect_are_refused(store):
         with raises(libesdb.UsageError):
             run(store, bookmark)
     with raises(libesdb.UsageError):
-        store.subscribe('model', ORDERS, archive=False)
+        store.subscribe('model', ORDERS, archive='elsewhere')
 
 
 COPIES = Query('$link:orders')

@@ -79,7 +79,7 @@ direction.
 
 A fold over events that retention or a truncation has destroyed raises Incomplete. To ask only about the remaining
 events, give the query a later `since`, or pass snapshot=False.
-seen() and `fail_if` log a warning about such events. In a strict Store, read() and follow()
+seen() logs a warning about such events, and `fail_if` raises Incomplete. In a strict Store, read() and follow()
 raise Incomplete if the query has a range that reaches removed events.
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that

@@ -151,6 +151,7 @@ def _exception(code: int, cause: Any) -> Error:
     kind = _BY_CODE.get(code) or _BY_STATUS[c.exit_status(code)]
     message = (cause.text or c.strerror(code)).decode(errors="replace")
     message = re.sub(r"--no-warn ([a-z-]+(?:,[a-z-]+)*)", r'no_warn="\1"', message)
+    message = message.replace("--no-archive", "archive=False")
     if kind is SystemFailure:
         error = kind(-code, message)  # the code is -errno
     else:

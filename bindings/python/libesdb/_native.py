@@ -57,6 +57,7 @@ UPCAST = 256
 WITH_ERASURES = 2048
 ON_DEMAND = 4096
 FOLLOW = 8192
+NO_ARCHIVE = 16384
 
 # Two kinds of fold, and their flags
 FOLD_TAGGED = 0

@@ -88,7 +88,7 @@ class Checkpoint:
         self._saved = self._describe().position
         self.position = position
         if self._saved > position:
-            call(c.subscription_seek, self._native, position, 0)
+            call(c.subscription_seek, self._native, position, c.NO_ARCHIVE)
             self._saved = position
         if not self._options.once:
             call(c.subscription_claim, self._native)

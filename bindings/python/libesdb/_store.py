@@ -100,10 +100,12 @@ def _awaitable(
     return run
 
 
-def _no_match_after(handle: Handle, query: Selection, after: int | None) -> str:
+def _no_match_after(handle: Handle, query: Selection, after: int | None, archive: bool) -> str:
     end_position = 0 if after is None else c.number(after, least=-1) + 1
     condition = c_char_p()
-    call(c.seen_before, handle.db, encode_query(query, handle.db, is_fail_if=True), end_position, condition)
+    q = encode_query(query, handle.db, is_fail_if=True)
+    q.flags |= 0 if archive else c.NO_ARCHIVE
+    call(c.seen_before, handle.db, q, end_position, condition)
     return c.take(condition)
 
 
@@ -267,18 +269,22 @@ class Store:
         seen: str | None = None,
         fail_if: Selection | None = None,
         after: int | None = None,
+        archive: bool = True,
         idempotent: bool = False,
     ) -> Receipt:
         """Appends all events or none, and returns when they are durable.
 
         Raises Conflict unless the stream is at version `expect` (or ANY, NO_STREAM, EXISTS) and the condition
         `seen` holds. Also raises it if an event matches the query `fail_if`; with `after`, only events after that
-        position count.
+        position count. That condition cannot read archives, so it raises Incomplete if a match may be archived, unless
+        archive=False says that only the log counts.
         With `idempotent`, events that are already there with the same ids are not written again.
         An event without an id then raises Incomplete."""
         pairs = [(stream, event) for event in events]
         versions: dict[Any, int] = {stream: expect}
-        return self.append_all(pairs, expect=versions, seen=seen, fail_if=fail_if, after=after, idempotent=idempotent)
+        return self.append_all(
+            pairs, expect=versions, seen=seen, fail_if=fail_if, after=after, archive=archive, idempotent=idempotent
+        )
 
     def append_all(
         self,
@@ -288,14 +294,17 @@ class Store:
         seen: str | None = None,
         fail_if: Selection | None = None,
         after: int | None = None,
+        archive: bool = True,
         idempotent: bool = False,
     ) -> Receipt:
         """Like append(), for pairs of stream and event, and with the expected versions of any streams."""
         if after is not None and fail_if is None:
             raise UsageError("after needs fail_if")
+        if not archive and fail_if is None:
+            raise UsageError("archive needs fail_if")
         encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
         versions: dict[Any, int] = {} if expect is None else dict(expect)
-        operation = functools.partial(self._append, encoded, versions, seen, fail_if, after, idempotent)
+        operation = functools.partial(self._append, encoded, versions, seen, fail_if, after, archive, idempotent)
         return self._pool.run_in_turn(lambda: self._audiences.run(operation, may_refuse_result=False))
 
     def _append(
@@ -305,6 +314,7 @@ class Store:
         seen: str | None,
         fail_if: Selection | None,
         after: int | None,
+        archive: bool,
         idempotent: bool,
     ) -> Receipt:
         if idempotent and not all(event.event_id.len for event in encoded):
@@ -319,7 +329,7 @@ class Store:
             if seen is not None:
                 call(c.batch_expect_seen, handle.batch, c.text(seen))
             if fail_if is not None:
-                call(c.batch_expect_seen, handle.batch, c.text(_no_match_after(handle, fail_if, after)))
+                call(c.batch_expect_seen, handle.batch, c.text(_no_match_after(handle, fail_if, after, archive)))
             refuse_doubts()  # only now, because Incomplete means that nothing was written
             flags = c.IDEMPOTENT if idempotent else 0
             try:
@@ -474,6 +484,7 @@ class Store:
         name: str,
         query: Selection | None = None,
         *,
+        archive: bool = True,
         once: bool = False,
         from_end: bool = False,
         group: bool = False,
@@ -524,12 +535,13 @@ class Store:
         position; with `restart` too, it begins again where a new subscription would.
         Without `auto_ack`, an event is delivered again and again until ack() or fail() is called.
         If no event arrives within `timeout`, the subscription raises Timeout.
+        A new start before archived events raises Incomplete, unless archive=False says that only the log counts.
 
         With `after`, it feeds a read model, and continues at a bookmark that the program has saved with its data.
         after=None rebuilds: it begins at the start, adds the events in `archive` as read() does, and raises Incomplete
         if some are missing. See BookmarkedSubscription."""
-        if after is ... and archive is not True:
-            raise UsageError("archive needs after")
+        if after is ... and not isinstance(archive, bool):
+            raise UsageError("a location of archives needs after")
         if after is not ...:
             _check_can_use_bookmark(query, from_end or group or restart, retries, backoff, auto_ack)
         if change and query is None:
@@ -552,6 +564,8 @@ class Store:
         options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:
             self._audiences.run(functools.partial(set_subscribed_query, options, as_query(query)))
+            if not archive or after is not ...:  # a read model reads the archives itself
+                options.query.contents.flags |= c.NO_ARCHIVE
         if after is ...:
             return self._track(Subscription(self._pool.borrow(), audience, options, auto_ack, timeout))
         where = _location(archive) or bool(archive)
