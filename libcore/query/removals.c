@@ -186,6 +186,22 @@ static bool overlaps(const struct es_removal *r, const struct esdb_query *q) {
            r->first_epoch_us <= q->until_us;
 }
 
+/* `key` has its quotes and its colon, so it cannot be part of a string. */
+static bool is_below(struct esdb_text metadata, struct esdb_text key, uint64_t bound) {
+    const char *found = bound > 0 && metadata.at ? memmem(metadata.at, metadata.len, key.at, key.len) : NULL;
+    struct esdb_text digits = {found ? found + key.len : NULL, 0};
+    uint64_t n;
+    while (found && digits.at + digits.len < metadata.at + metadata.len && digits.at[digits.len] >= '0' &&
+           digits.at[digits.len] <= '9')
+        digits.len++;
+    return digits.len > 0 && es_digits_parse(digits, &n) && n < bound;
+}
+
+bool es_removal_precedes(const struct esdb_event *e, const struct esdb_query *q) {
+    return is_below(e->metadata, FMT_TEXT("\"last_position\":"), q->from_position) ||
+           is_below(e->metadata, FMT_TEXT("\"last_epoch_us\":"), q->since_us);
+}
+
 bool es_removal_concerns(struct es_removal *r, uint64_t from, const struct esdb_query *q) {
     if (r->replaced_position == 0 || r->replaced_position >= from)
         return overlaps(r, q);

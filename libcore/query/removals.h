@@ -44,6 +44,10 @@ bool es_removal_is_replaced(const struct es_removal *r, uint64_t position, const
 /* Writes the metadata. */
 void es_removal_put(const struct es_removal *r, struct es_buffer *out);
 
+/* Returns true if a glance at a record shows that its events precede the range of q. That is several times as fast as
+ * es_removal_read(), which matters to a read of recent events after a scavenge of many streams. */
+bool es_removal_precedes(const struct esdb_event *e, const struct esdb_query *q);
+
 /* Returns whether a removal overlaps the positions, versions and times of q, for somebody who wants what was recorded from a
  * position on. If the records that a summary replaces are older than that, *r is first cut to what it adds. */
 bool es_removal_concerns(struct es_removal *r, uint64_t from, const struct esdb_query *q);

@@ -20,6 +20,7 @@
 #include "libcore/store/selected_types.h"
 
 #define MAY_BE_INCOMPLETE "so the result may be incomplete, if any of them matched the filters"
+#define FEW_STREAMS 1000 /* a reader narrows a search of more records than this to at most so many streams */
 
 struct search {
     esdb *db;
@@ -220,13 +221,14 @@ static bool has_at_least(esdb *db, const struct esdb_query *records, size_t coun
  * streams. Either way, the cost follows the selection. The query then refers to `memory` and `list`. */
 static void narrow_to_selected(struct search *s, struct esdb_query *records, struct es_pool *memory,
                                struct es_buffer *list) {
-    if (s->range.flags & (ESDB_ALL | ESDB_REGEX))
+    if (s->range.flags & (ESDB_ALL | ESDB_REGEX) ||
+        (!s->check->is_for_append && !has_at_least(s->db, records, FEW_STREAMS)))
         return;
     for (size_t i = 0; i < s->range.stream_count; i++)
         if (!list_meta_streams(s, s->range.streams[i], memory, list))
             return;
     const size_t count = list->len / sizeof *records->streams;
-    if (!has_at_least(s->db, records, count))
+    if ((!s->check->is_for_append && count > FEW_STREAMS) || !has_at_least(s->db, records, count))
         return;
     records->streams = (const void *)list->at;
     records->stream_count = count;
@@ -238,7 +240,8 @@ static void narrow_to_selected(struct search *s, struct esdb_query *records, str
 static int check_record(void *context, const struct esdb_event *e, struct esdb_error *err) {
     struct search *s = context;
     struct es_removal r;
-    if (!es_stream_filter_wants(&s->streams, fmt_name_after(e->stream_id, FMT_META_PREFIX)))
+    if (es_removal_precedes(e, &s->range) ||
+        !es_stream_filter_wants(&s->streams, fmt_name_after(e->stream_id, FMT_META_PREFIX)))
         return 0;
     if (!es_removal_read(e, &r))
         return s->check->is_archive_deleted ? 0 : check_truncation(s, e, err);
@@ -252,7 +255,8 @@ static int search_truncations(struct search *s, struct esdb_error *err) {
     struct esdb_query records = tombstones_query(&s->range, &type);
     struct es_pool memory = {0};
     struct es_buffer list = {0};
-    if (!narrow_to_named(s, &records, &memory, &list) && s->check->is_for_append)
+    records.since_us = s->range.since_us;
+    if (!narrow_to_named(s, &records, &memory, &list))
         narrow_to_selected(s, &records, &memory, &list);
     const int rc =
         records.stream_count > 0 ? each_record_since(s->db, records, s->range.since_us, check_record, s, err) : 0;
