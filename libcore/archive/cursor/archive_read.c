@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "format/system_streams.h"
 #include "libcore/archive/cursor/archive_merge.h"
 #include "libcore/filter/jq_filter.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/index/time_search.h"
 #include "libcore/query/cursor.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/erasure_watch.h"
 #include "libcore/query/format_check.h"
 #include "libcore/query/hidden.h"
@@ -154,11 +154,19 @@ static int next_stored(esdb_archive_cursor *c, struct esdb_event *out, struct es
     return rc;
 }
 
+/* As in the log, an appended event must not pass for a notice of an erasure. */
+static int next_beside_log(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    int rc;
+    while ((rc = next_archived(c, out, err)) == 0 && es_is_notice(c->stored->flags, out))
+        es_warn_once(ES_WARN_SKIPPED_EVENTS, "archived events with the type of a notice of an erasure are left out");
+    return rc;
+}
+
 /* Fetches the next event of a source, unless one is waiting. After a report, the next call fetches again. */
 static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *err) {
     if (s->state != TO_FETCH)
         return 0;
-    int rc = s == &c->log ? next_stored(c, &s->event, err) : next_archived(c, &s->event, err);
+    int rc = s == &c->log ? next_stored(c, &s->event, err) : next_beside_log(c, &s->event, err);
     if (rc != 0 && rc != ESDB_END)
         return rc;
     s->state = rc == 0 ? FETCHED : ENDED;
@@ -242,7 +250,7 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
         rc = c->stored ? next_merged(c, out, err) : next_archived(c, out, err);
         if (rc == ESDB_PAUSED && c->q.step_max == 0)
             rc = 0;
-        else if (rc == 0 && c->stored && c->stored->flags & ESDB_WITH_ERASURES && fmt_is_system(out->event_type))
+        else if (rc == 0 && c->stored && es_is_notice(c->stored->flags, out))
             gone = false; /* a notice names the event that is gone */
         else if (rc == 0)
             rc = es_erasure_watch_ask(&c->erasures, out, &gone, err);
