@@ -9,7 +9,6 @@
 #include "cmd/common/cmd.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
-#include "libcore/ops/reader_checks.h"
 
 #define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
 
@@ -18,11 +17,23 @@ struct stream {
     uint64_t first_version;
 };
 
+/* What retention has left is a true trace, so a removal is only a hint. A strict audience wants all events, and gets a note. */
+static bool wants_mention(void) {
+    return (es_audience()->is_strict || es_is_watched()) && !es_is_accepted(ES_WARN_REMOVED_EVENTS);
+}
+
+static void mention(const char *text) {
+    if (es_audience()->is_strict)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s", text);
+    else
+        es_hint("%s", text);
+}
+
 void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db) {
     *r = (struct cmd_trace_removals){.db = db, .first_us = UINT64_MAX};
     esdb_query_init(&r->range);
     r->range.flags = ESDB_ALL;
-    if (es_wants_mention_of_removals())
+    if (wants_mention())
         r->is_wanted = esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
     else if (!cmd_has("no-archive"))
         r->is_wanted = esdb_range_lacks(db, &r->range, ESDB_LACK_ARCHIVED, NULL) != 0;
@@ -73,7 +84,7 @@ static bool mention_destroyed(const struct cmd_trace_removals *r, struct esdb_qu
 
     snprintf(text, sizeof text, "%s%s", rc < 0 ? "cannot tell whether events were removed: " : "", why.text);
     if (rc != 0)
-        es_mention_removal(text);
+        mention(text);
     return rc != 0;
 }
 
@@ -108,7 +119,7 @@ static int judge(const struct cmd_trace_removals *r) {
 
     const int status = own.stream_count > 0 ? refuse_archived(r->db, &own) : 0;
 
-    if (status != 0 || !es_wants_mention_of_removals())
+    if (status != 0 || !wants_mention())
         return status;
     if (!(own.stream_count > 0 && mention_destroyed(r, own)) && es_is_watched())
         hint_at_other_streams(r);

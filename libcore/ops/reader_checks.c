@@ -15,6 +15,7 @@
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/replaced_files.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/schema/schema_compare.h"
@@ -160,13 +161,27 @@ static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archi
     return rc == ESDB_EINCOMPLETE && esdb_archive_is_whole(archive, q, NULL) == 1 ? 0 : rc;
 }
 
+/* Returns whether a read backwards fills its limit before it meets any tombstone. A cursor over those events need not load the
+ * tombstones, which takes most of the time of such a read in a store with many. */
+static bool ends_after_tombstones(esdb *db, const struct esdb_query *q) {
+    struct esdb_query newest = *q;
+    uint64_t end;
+
+    if (!(q->flags & ESDB_REVERSE) || !es_head_tombstones(db, 0, &end) || end <= q->from_position ||
+        end > q->to_position)
+        return false;
+    newest.from_position = end;
+    return is_settled(db, NULL, &newest, (struct es_read_purpose){.only_counts = true});
+}
+
 /* The newest event is the right one without the oldest. Only a range that lacks events pays for this second read. */
 static int check_answer(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
                         struct es_range_check check, struct esdb_error *why) {
     struct esdb_query covered = *q;
     const int rc = check_range(db, q, archive, &check, why);
 
-    if (rc == 0 || is_settled(db, archive, &covered, purpose))
+    if (rc == 0 || (check.reason == ESDB_LACK_REMOVED && ends_after_tombstones(db, q)) ||
+        is_settled(db, archive, &covered, purpose))
         return 0;
     if (covered.from_position == q->from_position && covered.to_position == q->to_position)
         return rc;
@@ -176,11 +191,26 @@ static int check_answer(esdb *db, const struct esdb_query *q, struct es_read_pur
 
 static const struct es_range_check archived_events = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
 
+/* With a logged time, the first lines in the log may inherit theirs from archived lines outside the range. */
+static bool may_inherit_from_archives(esdb *db, const struct esdb_query *q) {
+    struct es_range_check check = archived_events;
+    struct esdb_query streams;
+
+    if (!es_union_log_time(q->match).at || q->limit == 0)
+        return false;
+    esdb_query_init(&streams);
+    streams.streams = q->streams;
+    streams.stream_count = q->stream_count;
+    streams.flags = q->flags & (ESDB_ALL | ESDB_WITH_SYSTEM | ESDB_LITERAL | ESDB_REGEX);
+    streams.as_of = q->as_of;
+    return es_range_check(db, &streams, &check, NULL) != 0;
+}
+
 /* What was archived after as_of is read from the log, until compaction removes it there. */
 bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
     struct esdb_error why = {0};
 
-    return check_answer(db, q, purpose, NULL, archived_events, &why) != 0 ||
+    return may_inherit_from_archives(db, q) || check_answer(db, q, purpose, NULL, archived_events, &why) != 0 ||
            (q->limit > 0 && esdb_past_is_whole(db, q, NULL) == 1);
 }
 
@@ -237,22 +267,11 @@ int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_foll
     const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, archived_events, &why);
 
     if (rc == ESDB_EINCOMPLETE)
-        return es_fail(err, rc, "%s (they were archived, and a follower cannot read archives; %s)", why.text,
+        return es_fail(err, rc, "%s (they are in archives, which a follower cannot read; %s)", why.text,
                        ES_ADVICE("a plain read includes them, and --no-archive follows without them"));
     if (rc == 0 && start.is_named)
         (void)es_check_missing_events(db, &range, lists, NULL);
     return es_pass_on(err, rc, &why);
-}
-
-bool es_wants_mention_of_removals(void) {
-    return (es_audience()->is_strict || es_is_watched()) && !es_is_accepted(ES_WARN_REMOVED_EVENTS);
-}
-
-void es_mention_removal(const char *text) {
-    if (es_audience()->is_strict)
-        es_warn(ES_WARN_REMOVED_EVENTS, "%s", text);
-    else
-        es_hint("%s", text);
 }
 
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {

@@ -41,9 +41,6 @@ struct es_follower_start {
 int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
                             struct esdb_error *err);
 
-bool es_wants_mention_of_removals(void);
-void es_mention_removal(const char *text);
-
 /* Gives a hint if the query upcasts as of an earlier position, with schemas that have changed since. */
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q);
 
