@@ -148,7 +148,7 @@ lose_disk() {
     run esdb-diff elsewhere/RESCUED b
     assert_failure
     position=$(advice=$output advised 'position [0-9]+')
-    esdb-read -S elsewhere/RESCUED --all --with-archive --from "${position#position }" |
+    esdb-read -S elsewhere/RESCUED --all --from "${position#position }" |
         esdb-append -S b -q --idempotent --batch 1
     assert_equal "$(numbers b)" '1 2 3'
     follow_start a 'esdb-raftd -c a.yaml --rejoin'

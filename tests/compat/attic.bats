@@ -16,8 +16,8 @@ setup() {
 @test "1.1.0: a scavenge archives to the new location, and the old one is not missed" {
     esdb-append -q toys -t Stored -d n=6
     assert_silent esdb-scavenge -q
-    assert_numbers 5 6 toys
-    assert_numbers 1 6 toys --with-archive --strict
+    assert_numbers 5 6 toys --no-archive
+    assert_numbers 1 6 toys --strict
 }
 
 @test "1.1.0: its subscription and its link go on selecting by a regular expression" {

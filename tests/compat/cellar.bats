@@ -25,9 +25,9 @@ fill() { # STREAM FIRST LAST
     fill wine-red 11 12
     fill milk 3 4
     esdb-scavenge -q
-    assert_numbers 11 12 wine-red
-    assert_numbers 4 12 wine-red --with-archive
-    assert_numbers 3 4 milk --with-archive
+    assert_numbers 11 12 wine-red --no-archive
+    assert_numbers 4 12 wine-red
+    assert_numbers 3 4 milk
 }
 
 # bats test_tags=quick
@@ -43,7 +43,7 @@ fill() { # STREAM FIRST LAST
     esdb-stream set --no-archive cheese
     run -0 esdb-archive verify -q
     assert_output ''
-    assert_numbers 4 10 wine-red --with-archive
+    assert_numbers 4 10 wine-red
     rm cellar/archive/wine-red/3-7.archive
     run -9 esdb-read wine-red --with-archive --count
     assert_output --partial 'versions 3..7 were archived'

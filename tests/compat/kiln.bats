@@ -56,10 +56,10 @@ assert_delivers() {
 
 # bats test_tags=quick
 @test "0.5.0: its archives hold what a rule and the size limit removed, and a missing one is reported" {
-    assert_numbers 7 10 pots
-    assert_numbers 1 10 pots --with-archive
-    assert_numbers 231 300 heat
-    assert_numbers 1 300 heat --with-archive
+    assert_numbers 7 10 pots --no-archive
+    assert_numbers 1 10 pots
+    assert_numbers 231 300 heat --no-archive
+    assert_numbers 1 300 heat
     rm kiln/archive/heat/146-229.archive
     run -9 esdb-read heat --with-archive --count
     assert_output --partial 'versions 146..229 were archived'
@@ -71,11 +71,11 @@ assert_delivers() {
     esdb-scavenge -q --archive
     esdb-stat --json | jq_true '.log_size + .index_size <= 300 * 1024'
     # How many events fit depends on the file system.
-    kept=$(esdb-read heat --count)
+    kept=$(esdb-read heat --count --no-archive)
     assert [ "$kept" -gt 0 ]
-    assert_numbers $((601 - kept)) 600 heat
-    assert_numbers 1 600 heat --with-archive
-    assert_numbers 7 10 pots
+    assert_numbers $((601 - kept)) 600 heat --no-archive
+    assert_numbers 1 600 heat
+    assert_numbers 7 10 pots --no-archive
     import_logs 7
     verifies kiln
 }

@@ -47,10 +47,10 @@ assert_shows() {
     add filler 1 2 3
     remove --archive --before-version 5 a
     restore 0 --to "$point" s
-    assert_equal "$stderr" 'esdb-backup: some events of that time were archived later; read them with --with-archive'
+    assert_equal "$stderr" 'esdb-backup: some events of that time were archived later, so reading them needs their archives'
     assert_shows a '1 2 3'
     add a 6 7
-    assert_equal "$(esdb-read a --jq .version | xargs)" '3 4'
+    assert_equal "$(esdb-read --no-archive a --jq .version | xargs)" '3 4'
     remove --archive --keep 1 a
     assert_shows a '1 2 3 6 7'
     esdb-verify -q r
@@ -65,7 +65,7 @@ assert_shows() {
     restore 0 --to "$time" s
     assert_shows a 1
     add a 6
-    assert_equal "$(esdb-read a --jq .version)" 1
+    assert_equal "$(esdb-read --no-archive a --jq .version)" 1
 }
 
 @test "a subscription that had not processed the events that were archived later is named" {

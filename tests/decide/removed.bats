@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A read that a decision rests on warns of removed events, as a fold does.
+# A read that a decision rests on fails if it lacks removed events.
 # shellcheck disable=SC2154 # stderr is set by run_split
 load ../lib/load
 load ../lib/http
@@ -12,20 +12,21 @@ expire() {
     esdb-scavenge -q --no-require-snapshot --before-version 2 "$@" course-a
 }
 
-# warns TEXT ARGUMENT…: the read succeeds all the same, and its condition holds.
-warns() {
+# refuses TEXT ARGUMENT…: the read fails and leaves no condition, unless the loss is accepted.
+refuses() {
     run_split esdb-read --seen seen "${@:2}"
-    assert_equal "$status $(wc -l <<<"$stderr")" '0 1'
+    assert_equal "$status $output$(<seen)" '9 '
     [[ $stderr == "esdb-read: warning: $1"* ]] || fail "${*:2}: $stderr"
+    assert_empty_stderr esdb-read --seen seen --no-warn removed-events "${@:2}"
     esdb-append -q --seen seen </dev/null
 }
 
-@test "a read with --seen warns of events that retention has removed, and one without it does not" {
+@test "a read with --seen fails on events that retention has destroyed, and one without it does not" {
     expire
     local answer
     for answer in --count '--sum .data.n' '--count-by type' --first '-r -n 3' '--from 1' '--count -n 3' --json; do
         # shellcheck disable=SC2086
-        warns "$REMOVED" --all -t Enrolled --tag x $answer
+        refuses "$REMOVED" --all -t Enrolled --tag x $answer
     done
     assert_empty_stderr esdb-read --all --count
     assert_empty_stderr esdb-read --all --sum .data.n
@@ -39,72 +40,53 @@ warns() {
     assert_empty_stderr esdb-read --seen seen --all -r -n 2
     assert_empty_stderr esdb-read --seen seen --all --any
     assert_empty_stderr esdb-read --seen seen --all --count -n 2
-    assert_empty_stderr esdb-read --seen seen --all --count --with-archive
+    assert_empty_stderr esdb-read --seen seen --all --count
     assert_output 4
     esdb-stream delete course-a
     assert_empty_stderr esdb-read --seen seen --all --count
 }
 
-@test "--seen warns of a truncation" {
+@test "--seen fails on a truncation" {
     events 2 s | esdb-append -q
     esdb-stream truncate --before 1 s
-    warns 's: events before version 1 were truncated' s --count
+    refuses 's: events before version 1 were truncated' s --count
 }
 
-@test "the warning reaches clients over HTTP" {
+@test "the failure reaches clients over HTTP" {
     expire
     start_server
     local path
     for path in '/events?tag=x' '/events?tag=x&count' '/events?sum=.data.n' '/streams/course-a?tag=x' '/streams/course-a?count'; do
-        expect 200 GET "$path&seen"
-        assert_regex "$(header Esdb-Message)" "$REMOVED"
+        expect 409 GET "$path&seen"
+        assert_output --partial "$REMOVED"
         expect 200 GET "$path"
         refute grep -qi '^Esdb-Message' headers
     done
     expect 200 GET '/events?reverse&limit=1&seen'
     refute grep -qi '^Esdb-Message' headers
-    warns "$REMOVED" -S "$URL" --all --count
-}
-
-@test "a large answer over HTTP has the warning too" {
-    expire
-    events 5000 other | esdb-append -q
-    start_server
-    expect 200 GET '/events?select=true&seen'
-    assert_equal "$(header Transfer-Encoding) $(lines_of body)" 'chunked 5002'
-    assert_regex "$(header Esdb-Message)" "^[^,]*$REMOVED"
+    refuses "$REMOVED" -S "$URL" --all --count
 }
 
 at_terminal() { script -qec "$1" /dev/null </dev/null; }
 
-@test "statistics mention removed events at a terminal, and fail with --strict" {
-    expire --archive
+@test "statistics of what is left are silent, at a terminal and with --strict too" {
+    expire
     start_server
     local store answer
     for store in "$ESDB_STORE" "$URL"; do
         for answer in --count --sum=.data.n --count-by=type; do
-            assert_empty_stderr esdb-read -S "$store" course-a $answer
+            assert_empty_stderr esdb-read -S "$store" course-a $answer --strict
             run -0 at_terminal "esdb-read -S $store course-a $answer"
-            assert_output --regexp "$REMOVED.*--with-archive.*--since.*\[removed-events\]"
-            run -0 at_terminal "esdb-read -S $store course-a $answer | cat"
             refute_output --partial retention
-            run -9 esdb-read -S "$store" course-a $answer --strict
-            assert_empty_stderr esdb-read -S "$store" course-a $answer --strict --no-warn removed-events
         done
     done
-    assert_empty_stderr esdb-read course-a --count --strict --with-archive
     assert_empty_stderr esdb-read course-a --count --strict --since "$(esdb-read course-a --jq .epoch_us)"
-    assert_empty_stderr esdb-read course-a --sum .data.n --strict -r -n 1
-    assert_empty_stderr esdb-read course-a --any --strict
-    run -9 esdb-read course-a -t Other --any --strict
-    run -0 at_terminal 'esdb-read course-a -t Other --count'
-    assert_equal "$(grep -c retention <<<"$output")" 1
 }
 
 @test "a hint's sample and the search for a limit add nothing to a warning" {
     printf 'gone\ntook 1\nother\ntook 2\n' | esdb-append -q --lines -t Line job
     esdb-scavenge -q --no-require-snapshot --before-version 1 job
-    run -0 esdb-read job --parse 'took <ms>' --select '.data.ms < 5' --explain
+    run -0 esdb-read job --parse 'took <ms>' --select '(.data.ms | numbers) < 5' --explain
     assert_output --partial '--parse: 1 line did not match'
     run -0 esdb-read job --parse 'took <ms>' --seen seen -r -n 2
     assert_output --partial '--parse: 1 line did not match'

@@ -46,8 +46,10 @@ close_stream() {
     esdb-link create copy other --jq .
     run -2 esdb-read --erasures --link copy
     run -2 esdb-read --erasures --all --system
-    run -2 esdb-read --erasures --all --with-archive
     run -2 esdb-sub create copies --erasures --link copy
+    esdb-scavenge -q --no-require-snapshot --ignore-subscriptions --keep 0 --archive other
+    run_split brief esdb-read --erasures other
+    assert_output 'other 0 A'
 }
 
 @test "the name of a deleted stream stays while its notice is unread or parked, and no longer" {

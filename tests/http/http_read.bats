@@ -93,7 +93,7 @@ same_as() {
     for path in /streams/s /events; do
         expect 200 GET "$path?with-archive&strict"
         cmp body all
-        expect 200 GET "$path?with-archive=false&count"
+        expect 200 GET "$path?no-archive&count"
         assert_output 1
         expect 400 GET "$path?with-archive&follow"
     done
@@ -104,18 +104,6 @@ same_as() {
     done
     expect 200 GET /openapi.json
     assert_equal "$(jq -c '[.. | objects | select(.name == "with-archive").schema.type] | unique' body)" '["boolean"]'
-}
-
-@test "hints with limit=0 tells whether the selection lacks events" {
-    events 3 s | esdb-append -q
-    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive s
-    start_server
-    expect 200 GET '/events?limit=0&hints'
-    assert_regex "$(header Esdb-Message)" 'with-archive.*removed-events'
-    for query in limit=0 'limit=0&hints&with-archive' 'limit=0&hints&versions=2..'; do
-        expect 200 GET "/events?$query"
-        assert_equal "$(header Esdb-Message)" ''
-    done
 }
 
 @test "ETag changes with the stream, its deletions and the query" {

@@ -317,8 +317,24 @@ PYTHON
     assert_equal "$(esdb-snapshot -S "$URL" load --link feed)" "$(esdb-fold --link feed)"
     denied esdb-snapshot load --link down
     run -9 esdb-fold -S "$URL" --link down
-    denied esdb-read --link down --with-archive
     expect 200 GET '/events?link=down'
-    expect 403 GET '/events?link=down&with-archive'
+}
+
+@test "archived copies of an earlier link are denied to exactly those reads that need archives" {
+    link feed 'secret-*' --jq .
+    link down --link feed --jq .
+    link feed 'pub-*' --jq .
+    esdb-scavenge -q --link down --keep 1 --archive --no-require-snapshot
+    denied esdb-read --link down
+    denied esdb-read --link down --with-archive
+    denied esdb-read --link down -r -n 2
+    expect 403 GET '/events?link=down'
+    expect 403 GET '/events?link=down&count'
     expect 403 GET '/state?link=down&with-archive'
+    for parameters in no-archive 'reverse&limit=1' 'reverse&limit=1&jq=.'; do
+        expect 200 GET "/events?link=down&$parameters"
+        assert_equal "$(jq -s length body)" 1
+    done
+    TOKEN=$(esdb-token issue --key admin.key --allow '*=*' | tee token)
+    assert_equal "$(esdb-read -S "$URL" --link down --count)" 3
 }

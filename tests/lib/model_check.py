@@ -70,7 +70,7 @@ class Case:
             expect(output == step.output(self.model), f"printed:\n{output}right is:\n{step.output(self.model)}")
         if isinstance(step, Restore):
             self.model.rewind(step.end(self.model))
-        done = Command(("esdb-read", "--all", "--system", f"--from={len(self.model.events)}")).run(".")
+        done = Command(("esdb-read", "--all", "--system", "--no-archive", "--no-warn=removed-events", f"--from={len(self.model.events)}")).run(".")
         new = self.model.learn(self.with_erasure_begun(done.stdout) if isinstance(step, Erase) else done.stdout)
         if not isinstance(step, Consume):  # compaction lets subscriptions say again where they are
             new = [e for e in new if not e.stream.startswith("$sub:")]

@@ -19,6 +19,8 @@ class Answer:
 def answer(output: str, status: int) -> Answer:
     return Answer(output, frozenset([status]))
 
+TAKES_WHAT_IS_LEFT = "--no-warn=removed-events"
+
 
 @dataclass(frozen=True)
 class Read:
@@ -41,7 +43,8 @@ class Read:
             out.append("--versions=" + "..".join("" if v is None else str(v) for v in self.versions))
         out += [f"-n{self.limit}"] if self.limit is not None else []
         out += ["-r"] if self.reverse else []
-        out += ["--with-archive"] if self.with_archive else []
+        out += [] if self.with_archive else ["--no-archive"]
+        out.append(TAKES_WHAT_IS_LEFT)
         out += [self.answer] if self.answer else []
         return Command((*out, *self.selection.operands()))
 
@@ -75,7 +78,8 @@ class Tail:
 
     def command(self, model: Model) -> Command:
         begin = [f"--from={self.first}"] if self.first is not None else [f"-n{self.lines}"] if self.lines is not None else []
-        return Command(("esdb-tail", "--until-end", *begin, *self.selection.options(model), *self.selection.operands()))
+        return Command(("esdb-tail", "--until-end", "--no-archive", TAKES_WHAT_IS_LEFT, *begin, *self.selection.options(model),
+                        *self.selection.operands()))
 
     def expected(self, model: Model) -> Answer:
         found = self.selection.events(model)
@@ -185,7 +189,7 @@ class Copy:
 
     def command(self, model: Model) -> Command:
         restore = "esdb-backup restore -q bk again && rm -rf bk && mv again bk && " if self.restored else ""
-        return Command(("sh", "-c", f"rm -rf bk again && esdb-backup -q bk && {restore}esdb-diff -q store bk && esdb-read -S bk --all"))
+        return Command(("sh", "-c", f"rm -rf bk again && esdb-backup -q bk && {restore}esdb-diff -q store bk && esdb-read -S bk --all --no-archive"))
 
     def expected(self, model: Model) -> Answer:
         return answer("".join(e.line for e in Selection().events(model)), 0)

@@ -222,8 +222,9 @@ class World:
         return [e['event_id'] for e in events]
 
     def read(self, *options):
-        """The ids of the events that a new reader gets."""
-        return ids_in(self.run('esdb-read', *options, ok=(0, 4)).stdout)
+        """The ids of the events that a new reader gets from the log, or with --with-archive from archives too."""
+        only_log = [] if '--with-archive' in options else ['--no-archive']
+        return ids_in(self.run('esdb-read', *only_log, *options, ok=(0, 4)).stdout)
 
     def selected(self):
         """What the consumers must get. It is found without their pattern, so that a fault of patterns cannot hide itself."""

@@ -87,43 +87,45 @@ heard_by() {
     heard_by everybody 'left out' esdb-read web -t error "${DAY[@]}" --with-archive
 }
 
-@test "a person and --strict are told if a range reaches removed events that could change the answer" {
+@test "everybody is told if a start reaches destroyed events that could change the answer" {
     requests
     esdb-append -q -t info --no-data web
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
+    esdb-scavenge -q --no-require-snapshot --before-version 1 web
     while read -r -a row; do
         heard_by "${row[0]}" 'in the selected range' "${row[@]:1}" web </dev/null
     done <<'END'
-strict    esdb-read --since 2024-03-01
-strict    esdb-read --until 2024-03-06
-strict    esdb-read --from 2024-03-01
-strict    esdb-read --versions 0..1
-strict    esdb-read --since 2024-03-01 -n 1
-strict    esdb-read --since 2024-03-01 --log-time .data.at -t warn
-strict    esdb-tail --until-end --since 2024-03-01
-strict    esdb-tail --until-end --from 2024-03-01
+everybody esdb-read --since 2024-03-01
+everybody esdb-read --from 2024-03-01
+everybody esdb-read --versions 0..1
+everybody esdb-read --since 2024-03-01 -n 1
+everybody esdb-read --since 2024-03-01 --log-time .data.at -t error
+everybody esdb-tail --until-end --since 2024-03-01
+everybody esdb-tail --until-end --from 2024-03-01
 everybody esdb-read --from 1
 everybody esdb-fold --since 2024-03-01
-nobody    esdb-read --versions 0..
+nobody    esdb-read --until 2024-03-06
 nobody    esdb-read --since 2024-03-06
 nobody    esdb-read --since 2024-03-01 -r -n 1
-nobody    esdb-read --since 2024-03-01 --with-archive
 nobody    esdb-read --since 2024-03-01 --log-time .epoch_us --from 2024-03-06
 nobody    esdb-tail --until-end
 nobody    esdb-tail --until-end --from start
 nobody    esdb-tail --until-end --since 2024-03-01 -n 1
 END
     for parameters in since=2024-03-01 'since=2024-03-01&select=true' 'from=2024-03-01&follow&until-end'; do
-        expect 200 GET "/streams/web?$parameters"
-        refute grep -qi '^Esdb-Message' headers
-        expect 409 GET "/streams/web?$parameters&strict"
-        assert_output --partial 'with-archive includes archived events; since selects'
+        expect 409 GET "/streams/web?$parameters"
+        assert_output --partial 'select a later range'
     done
-    expect 409 GET '/streams/web?since=2024-03-01&log-time=.epoch_us&strict'
-    assert_output --partial 'no-warn=removed-events, or from=TIME'
-    for parameters in versions=0.. 'follow&until-end&from=start' 'since=2024-03-01&reverse&limit=1'; do
+    expect 409 GET '/streams/web?since=2024-03-01&log-time=.epoch_us'
+    assert_output --partial 'from=TIME'
+    for parameters in until=2024-03-06 'follow&until-end&from=start' 'since=2024-03-01&reverse&limit=1'; do
         expect 200 GET "/streams/web?$parameters&strict"
     done
+}
+
+@test "a strict read in Python fails if its range reaches archived events that it leaves out" {
+    requests
+    esdb-append -q -t info --no-data web
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
     run -1 "$REPO/tests/python/bin/python3" -uc "
 from libesdb import *
 query = Query('web', since='2024-03-01')
@@ -192,16 +194,6 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     assert_output --regexp 'deleted with their archives.*\[removed-events\].*Incomplete'
 }
 
-@test "archives are mentioned although another stream has expired without them" {
-    requests
-    esdb-append -q -t info --no-data other-1
-    esdb-scavenge -q --no-require-snapshot --before-version 1 other-1
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
-    heard_by person 'older events were archived' esdb-read --all
-    heard_by strict '--with-archive includes' esdb-read --all --since 2024-03-01
-    heard_by strict 'other-1: retention' esdb-read --all --since 2024-03-01 --with-archive
-}
-
 @test "everybody is told of dates in the wrong order, and of a repeated hour" {
     requests
     printf '%s\n' 10/08/2024 01/09/2024 | esdb-append -q --lines -t Row bank
@@ -234,9 +226,6 @@ with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
     heard_by person '-r is --reverse' esdb-read web -r --jq .data
     heard_by person 'only at the metadata' esdb-read web --where ms=5
     assert_equal "$(esdb-read web --count --select "$(cut -d\' -f2 terminal)")" 1
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
-    heard_by person 'older events were archived' esdb-read web
-    heard_by nobody esdb esdb-read web -r -n 1
 }
 
 @test "hints name no stream or type that the client may not read" {

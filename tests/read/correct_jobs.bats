@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A new doubt must not disturb a correct job. correct_jobs.txt has the jobs, each with the output and the status of esdb 1.0.0.
+# A new doubt must not disturb a correct job. correct_jobs.txt has the jobs, each with its output and status.
 load ../lib/load
 
 JOBS=$BATS_TEST_DIRNAME/correct_jobs.txt
@@ -23,7 +23,7 @@ run_jobs() {
     done
 }
 
-@test "forty correct jobs with --strict print what they did in 1.0, on a store with retention" {
+@test "forty correct jobs with --strict print their answers and nothing else, on a store with retention" {
     export TZ=UTC
     new_store jobs
     fill_store

@@ -145,8 +145,9 @@ LONG_STATE='reduce=.%2B[$event]'
 @test "removed-events: a range begins before what retention has left" {
     given 1 2 3 4
     esdb-scavenge -q --keep 2 --no-require-snapshot '*'
+    KIND=failure
     tool_and_address esdb-read s --from 1
-    both_answers from=1
+    small_answer /streams/s?from=1
     python_read from_position=1
     small_answer '/streams/new?fail-if=[{"types":["Booked"]}]' --json '{"event_type":"T"}'
     in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", types="Booked"))'
@@ -159,8 +160,9 @@ LONG_STATE='reduce=.%2B[$event]'
     for offset in $(grep -boa MARK "$log" | cut -d: -f1); do flip "$log" "$offset"; done
     run -9 esdb-backup restore -q --salvage "$ESDB_STORE" saved
     ESDB_STORE=$PWD/saved
+    KIND=failure
     tool_and_address esdb-read s --seen seen
-    both_answers seen
+    small_answer /streams/s?seen
     in_python 'store.load("s")'
     in_sql
 }

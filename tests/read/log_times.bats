@@ -487,6 +487,6 @@ dates_in_messages() {
     esdb-scavenge -q --no-require-snapshot --before-version 1 cut
     run -0 esdb-read cut --strict --log-time .data --since 2024-03-08 --count
     assert_output 1
-    run -0 esdb-read cut --log-time .data --since 2024-03-01 --count
+    run -0 esdb-read cut --log-time .data --since 2024-03-01 --count --no-warn removed-events
     assert_output --partial '[missing-time]'
 }

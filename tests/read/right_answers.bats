@@ -205,13 +205,6 @@ ledger() {
 
 # ---- at a terminal ----
 
-@test "a terminal is told of removed events if nothing matches" {
-    ledger
-    run at_terminal 'esdb-read account-a --grep 100'
-    assert_output --partial 'hint: retention has removed events'
-    answers '' esdb-read account-a --grep 100
-}
-
 @test "a terminal gets the nearest stream, category or type for a misspelt one" {
     esdb-append -q -t OrderPlaced --no-data order-1
     esdb-append -q -t OrderPaid --no-data "ann's cart"

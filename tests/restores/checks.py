@@ -43,7 +43,7 @@ def parse(world: World, result: Result) -> Reading:
 
 
 def read_log(world: World, store: str = 's') -> Reading:
-    result = world.ask('esdb-read', '-S', store, '--all', '--system', *FIELDS)
+    result = world.ask('esdb-read', '-S', store, '--all', '--system', '--no-archive', *FIELDS)
     world.require(result, 'reading the log', 0)
     return parse(world, result)
 
@@ -72,7 +72,8 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
         for direction, wanted in (((), events), (('--reverse',), events[::-1])):
             if not bounds and not direction:  # that is the whole read
                 continue
-            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--fields', 'position,stream_id')
+            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--no-warn=removed-events',
+                               '--fields', 'position,stream_id')
             world.require(result, f'{what} and a range', 0, status)
             positions = [e['position'] for e in map(json.loads, result.out.splitlines()) if e['stream_id'] in (*STREAMS, COPIES)]
             if [position for position in positions if position not in later] != [e.position for e in wanted]:

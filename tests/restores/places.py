@@ -34,7 +34,8 @@ def relocate(world: World, old: str, new: str, *statuses: int) -> None:
     store = world.store
     world.require(world.run('esdb-archive', 'relocate', old, new), 'a relocation', *statuses)
     if streams := sorted(stream for stream, place in store.places_by_policy().items() if place == old):
-        records = world.ask('esdb-read', '--all', '--system', '--type', '$archive-policy', '--from', str(store.end), '--fields', 'position')
+        records = world.ask('esdb-read', '--all', '--system', '--type', '$archive-policy', '--from', str(store.end),
+                            '--no-warn=removed-events', '--fields', 'position')
         for stream, line in zip(streams, records.out.splitlines(), strict=True):
             store.archive_policies[json.loads(line)['position']] = (stream, new)
     store.moves[old] = (new, world.note_end(read_log(world).end))

@@ -41,7 +41,7 @@ nothing_half() {
     scavenge --before-version 6 orders-1
     assert_equal "$(keys)" orders-1/0-5.archive
     esdb-archive read orders-1 | cmp - going
-    assert_equal "$(esdb-read orders-1 | versions)" '6 7 8 9 '
+    assert_equal "$(esdb-read --no-archive orders-1 | versions)" '6 7 8 9 '
     # the next one goes on where that one ended; past the end: what there is
     scavenge --before-version 1000 orders-1
     assert_equal "$(keys | tr '\n' ' ')" 'orders-1/0-5.archive orders-1/6-9.archive '
@@ -108,7 +108,7 @@ nothing_half() {
         assert_message 6 "esdb-scavenge: $PWD/store/archive: another process is changing these archives"
     done
     exec 7<&-
-    assert_equal "$(esdb-read a | versions)" '2 3 4 5 '
+    assert_equal "$(esdb-read --no-archive a | versions)" '2 3 4 5 '
 }
 
 @test "an archive with the same key and different events is left unchanged" {
@@ -276,8 +276,8 @@ FILTERS
     scavenge --before-version 4 --all
     scavenge --before-version 9 --all
     roll_all
-    run -9 esdb-read --all --as-of pos:14 --count
-    esdb-read --all --as-of pos:14 --with-archive | cmp - past
+    run -9 esdb-read --all --as-of pos:14 --count --no-archive
+    esdb-read --all --as-of pos:14 | cmp - past
     esdb-read a --as-of pos:5 --with-archive | cmp - <(head -n 6 past)
     esdb-archive delete a/4-8.archive
     run_split esdb-read --all --as-of pos:14 --with-archive
@@ -729,7 +729,7 @@ SCRIPT
     esdb-scavenge --archive=away --no-require-snapshot -q --before-version 2 a
     esdb-scavenge --archive=away --no-require-snapshot -q --before-version 3 a
     scavenge --before-version 4 a
-    id=$(esdb-read a | head -n 1 | jq -r .event_id)
+    id=$(esdb-read --no-archive a | head -n 1 | jq -r .event_id)
     run_split esdb-scavenge -q --erase "$id"
     assert_message 9 "esdb-scavenge: not examined: archives in $PWD/away (--archive=$PWD/away)
 esdb-scavenge: the erasure is unfinished until esdb-scavenge has been run with each such --archive"
@@ -892,7 +892,7 @@ hostile_setup() {
     assert_equal "$(keys | tr '\n' ' ')" 'a/1-5.archive a/6-7.archive '
     assert_equal "$(esdb-read --with-archive a | versions)" '6 7 8 '
     esdb-stream undelete a
-    assert_equal "$(esdb-read a | versions)" '8 '
+    assert_equal "$(esdb-read --no-archive a | versions)" '8 '
     assert_equal "$(esdb-read --with-archive a | versions)" '1 3 4 5 6 7 8 '
     esdb-archive read a | head -n 4 | cmp - <(jq -c 'select(.version==1 or .version>2)' all)
     nothing_half

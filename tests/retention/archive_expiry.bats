@@ -128,25 +128,22 @@ files() {
     run -0 esdb-fold a --with-archive --sum .data --strict --since @7000
 }
 
-@test "a count or statistic that reaches deleted archives tells a person, and fails with --strict" {
+@test "a count or statistic fails if its start reaches deleted archives" {
     days 4 a b
     nights 1 2 3
     esdb-archive delete -q --before @2500 a
     for answer in --count --sum=.data --count-by=type; do
-        run -9 esdb-read a --with-archive $answer --strict
-        assert_output --regexp 'a: .*deleted with their archives.*--since.*\[removed-events\]'
-        run -0 script -qec "esdb-read --all --no-pager --with-archive $answer" /dev/null </dev/null
-        assert_output --partial '[removed-events]'
-        run -0 esdb-read a --with-archive $answer
-        refute_output --partial warning
-        run -0 esdb-read a --with-archive $answer --strict --since @2500
-        run -0 esdb-read b --with-archive $answer --strict
+        run -9 esdb-read a $answer --since @1
+        assert_output --regexp 'a: .*deleted with their archives.*later range.*\[removed-events\]'
+        assert_empty_stderr esdb-read a $answer --strict
+        run -0 esdb-read a $answer --strict --since @2500
+        run -0 esdb-read b $answer --strict --since @1
     done
-    run -0 esdb-read a --with-archive --sum .data --strict --reverse -n 4
-    run -9 esdb-read a --with-archive --sum .data --strict --reverse -n 5
-    run -0 esdb-read a --with-archive --any --strict --id a-3-0
-    run -9 esdb-read a --with-archive --count --strict --as-of now
-    run -0 esdb-read a --with-archive --seen seen
+    run -0 esdb-read a --sum .data --since @1 --reverse -n 4
+    run -9 esdb-read a --sum .data --since @1 --reverse -n 5
+    run -0 esdb-read a --any --since @1 --id a-3-0
+    run -9 esdb-read a --count --since @1 --as-of now
+    run -9 esdb-read a --seen seen
     assert_output --regexp 'deleted with their archives.*a decision may be wrong'
     rm store/archive/b/2-3.archive
     run -9 esdb-read b --with-archive --count --strict

@@ -43,9 +43,9 @@ secrets_in() {
     assert_silent esdb-stream set --max-size 2M --archive=old 'log-*'
     log log-web 12000
     assert_silent esdb-scavenge -q
-    [ "$(esdb-read log-web --count)" -lt 12000 ]
+    [ "$(esdb-read log-web --count --no-archive)" -lt 12000 ]
     assert_not_exists store/archive
-    assert_count 12000 --with-archive log-web
+    assert_count 12000 log-web
     run -0 esdb-fold --with-archive log-web --init 0 --reduce '. + 1'
     assert_output --partial 12000
     key=$(esdb-archive list 'log-*' | jq -rs '.[0].key')
@@ -104,7 +104,7 @@ secrets_in() {
     esdb-scavenge --plan --keep 1 --no-require-snapshot --all >plan
     esdb-stream set --archive=old a
     assert_silent esdb-scavenge -q --apply plan
-    assert_count 2 --all
+    assert_count 2 --all --no-archive
     new_store shop
     ten a
     assert_silent esdb-scavenge -q --keep 2 --no-require-snapshot a

@@ -28,7 +28,7 @@ lose_history() {
         assert_output --partial 'store/archive/a/0-4.archive: has events of another history'
         assert_output --partial 'store/archive/a/5-8.archive: has events of another history'
         assert_output --partial 'move the file out of the store'
-        assert_equal "$(esdb-read --count a) $(esdb-read --count b)" '12 1'
+        assert_equal "$(esdb-read --count a) $(esdb-read --count --no-archive b)" '12 1'
         finds archives warning
     done
     mv store/archive/a/{0-4,5-8}.archive .

@@ -365,13 +365,12 @@ alone_and_in_pairs() {
     assert_output 5
 }
 
-@test "advice asks for a location only if that is a command" {
+@test "a read needs a location to be named only if that is a command" {
     arrange policy
-    run -9 esdb-read a --count --strict
-    assert_output --partial '--with-archive includes'
+    assert_empty_stderr esdb-read a --count
     arrange command
-    run -9 esdb-read a --count --strict
-    assert_output --partial '--with-archive=WHERE includes'
+    run -9 esdb-read a --count
+    assert_output --partial 'which runs only if you name it'
 }
 
 # read_around COMMAND [AS_OF]: runs it after the first event of a read, and prints how many follow.
@@ -389,7 +388,7 @@ print(len(list(events)))' "$@"
     run -1 read_around 'mv 2-3.archive policy/a'
     assert_output --partial 'versions 2..3 were archived, but are not in'
     mv policy/a/2-3.archive .
-    run -1 read_around 'mv 2-3.archive policy/a' "$(esdb-read a --jq .position)"
+    run -1 read_around 'mv 2-3.archive policy/a' "$(esdb-read a --no-archive --jq .position)"
     assert_output --partial 'versions 2..3 were archived, but are not in'
     arrange
     run -0 read_around 'esdb-scavenge -q --archive --before-version 1 --no-require-snapshot a'

@@ -4,12 +4,12 @@
 load ../lib/load
 load counted
 
-@test "--versions warns if retention has removed some of them" {
+@test "--versions fails if retention has removed some of them" {
     put a 1 6
     scavenge --keep 2 a
     for selection in a 'a*'; do
         run_split esdb-read "$selection" --versions 3.. --count
-        assert_regex "$status $output $stderr" '^0 2 esdb-read: warning: a: retention removed events up to version 3'
+        assert_regex "$status $output $stderr" '^9  esdb-read: warning: a: retention has removed events'
         run_split esdb-read "$selection" --versions 4.. --count
         assert_equal "$status $output $stderr" '0 2 '
     done
@@ -181,14 +181,17 @@ END
     assert_equal "$stderr" 'esdb-tail: mail: warning: a: retention removed events up to version 18 before they were read [removed-events]'
 }
 
-@test "--from a position that retention has overtaken warns, and keeps its status" {
+@test "--from a position that retention has overtaken fails, unless that is accepted" {
     put a 1 6
     scavenge --keep 1 a
-    run_split esdb-tail a --from pos:2 --until-end --jq .version
-    assert_equal "$status $output" '0 5'
-    assert_equal "$stderr" 'esdb-tail: warning: a: retention removed events up to version 4 before they were read [removed-events]'
-    run_split esdb-read a --from 2 --jq .version
-    assert_equal "$status $output $stderr" '0 5 esdb-read: warning: a: retention removed events up to version 4 before they were read [removed-events]'
+    for command in 'esdb-tail --until-end' esdb-read; do
+        # shellcheck disable=SC2086 # several words
+        run_split $command a --from pos:2 --jq .version
+        assert_regex "$status $output $stderr" '^9  esdb-[a-z]+: warning: a: retention has removed events.*\[removed-events\]'
+        # shellcheck disable=SC2086
+        run_split $command a --from pos:2 --jq .version --no-warn removed-events
+        assert_equal "$status $output $stderr" '0 5 '
+    done
     for from in start pos:5; do
         run_split esdb-tail a --from $from --until-end --jq .version
         assert_equal "$status $output $stderr" '0 5 '

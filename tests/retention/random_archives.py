@@ -96,13 +96,12 @@ def make_query():
                        ["--jq", ".event_id"])
     query += maybe(0.3, ["--from", str(low)]) + maybe(0.3, ["--to", str(high)])
     query += maybe(0.15, ["--versions", f"{low // 4}..{high // 3}"])
-    query += maybe(0.3, ["--grep", "needle"], ["--grep", "needle", "-i"], ["--grep", '"needle'], ["--grep", "needle", "--invert"])
+    query += maybe(0.3, ["--grep", "needle"], ["--grep", "needle", "-i"], ["--grep", '"needle'], ["--grep", "needle", "--invert-match"])
     return query + maybe(0.5, ["-r"]) + maybe(0.4, ["-n", "1"], ["-n", "40"]) + ["--threads", rng.choice("13")]
 
 
 def ask(store, query):
-    options = ["--with-archive"] if store == "archived" else []
-    result = subprocess.run(["esdb-read", "-S", store, *options, *query], capture_output=True, check=False)
+    result = subprocess.run(["esdb-read", "-S", store, *query], capture_output=True, check=False)
     if result.returncode not in (0, 5, 9):
         sys.exit(f"status {result.returncode} in {store}: {query}: {result.stderr}")
     return result.returncode, result.stdout

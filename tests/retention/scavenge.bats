@@ -398,10 +398,10 @@ system() {
         esdb-read -r $s | tac | cmp - <(jq -c "select(.stream_id==\"$s\")" want)
     done
     esdb-read --all --type Noted | cmp - want
-    esdb-read --all --from 500 | cmp - <(jq -c 'select(.position>=500)' want)
-    esdb-read --all --from 500 --to 900 -r | tac | cmp - <(jq -c 'select(.position>=500 and .position<=900)' want)
+    esdb-read --all --from 500 --no-warn removed-events | cmp - <(jq -c 'select(.position>=500)' want)
+    esdb-read --all --from 500 --to 900 -r --no-warn removed-events | tac | cmp - <(jq -c 'select(.position>=500 and .position<=900)' want)
     us=$(sed -n 200p want | jq .epoch_us)
-    assert_equal "$(esdb-read --all --since "@${us:0:-6}.${us: -6}" | head -n 1 | jq ".epoch_us >= $us")" true
+    assert_equal "$(esdb-read --all --since "@${us:0:-6}.${us: -6}" --no-warn removed-events | head -n 1 | jq ".epoch_us >= $us")" true
     decoded
     rm -rf store/log/*.idx store/tables/* store/head
     esdb-read --all | cmp - want

@@ -70,8 +70,8 @@ position_time() {
     printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
     printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
     scavenge --before-version 5 c
-    run -9 esdb-read c --as-of "pos:$at" --versions ..2 --count
-    run -0 esdb-read c --as-of "pos:$at" --versions ..1 --count
+    run -9 esdb-read c --as-of "pos:$at" --versions ..2 --count --no-warn removed-events
+    run -0 esdb-read c --as-of "pos:$at" --versions ..1 --count --no-warn removed-events
     assert_output 0
 }
 
@@ -126,15 +126,15 @@ position_time() {
     esdb-fold a >/dev/null
 }
 
-@test "--as-of a time whose events were all removed exits with 9; --with-archive has them" {
+@test "--as-of a time whose events were all removed needs their archives" {
     t=$(position_time 9)
     scavenge --archive --keep 1 a b
-    run esdb-read --all --as-of "$t" --count
+    run esdb-read --all --as-of "$t" --count --no-archive
     assert_failure 9
-    esdb-read --all --as-of "$t" --with-archive | cmp - <(head -n 50 before)
+    esdb-read --all --as-of "$t" | cmp - <(head -n 50 before)
     esdb-backup -q backup
     run_split esdb-backup -q restore --to "$t" backup restored
-    assert_message 0 'esdb-backup: some events of that time were archived later; read them with --with-archive'
+    assert_message 0 'esdb-backup: some events of that time were archived later, so reading them needs their archives'
     esdb-read -S restored --all --with-archive | cmp - <(head -n 50 before)
 }
 

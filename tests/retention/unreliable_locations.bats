@@ -39,7 +39,7 @@ mount_disk() {
     eval "$(advised 'rm .*')"
     run -0 night mnt/archives
     assert_output --partial 'warning: mnt/archives: shows none of the archives'
-    assert_equal "$(esdb-read a --count)" 1
+    assert_equal "$(esdb-read a --no-archive --count)" 1
 }
 
 @test "the store's own folder may be the mount point, and a moved store is not refused" {
