@@ -45,4 +45,13 @@ ESDB_API int esdb_past_is_whole_archived(esdb *db, struct esdb_archive *a, const
  * because they were never archived, are elsewhere, or were deleted. 0: no. 1: yes; err->text says so for the first such stream. */
 ESDB_API int esdb_archive_range_lacks(struct esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
 
+/* Returns whether a read needs archived events, and so must use esdb_archive_cursor_merge(); true if in doubt. It opens no archive,
+ * but may read the log to see whether that fills the limit. Open the cursor first, which reports what is removed later. */
+ESDB_API bool esdb_query_needs_archives(esdb *db, const struct esdb_query *q);
+
+/* For a read that has a start, or on which an append will rest (`decides`). ESDB_EINCOMPLETE, after a warning that names the stream:
+ * it needs events that were destroyed or lost, and the audience does not accept that. a: the archives that it reads, or NULL. */
+ESDB_API int esdb_query_check_missing(esdb *db, const struct esdb_query *q, struct esdb_archive *a, bool decides,
+                                      struct esdb_error *err);
+
 #endif

@@ -25,6 +25,7 @@ pytest() {
 @test "doubtful answers cause an error or a warning" { pytest test_doubtful_answers.py; }
 @test "warnings have names, and can be accepted or refused" { pytest test_warnings.py; }
 @test "queries, conditions and removed events" { pytest test_queries.py; }
+@test "reads include archived events" { pytest test_archives.py; }
 @test "an aggregate is loaded whole or not at all" { pytest test_aggregates.py; }
 @test "a read model continues at its bookmark, and is rebuilt whole or not at all" { pytest test_read_models.py; }
 @test "a number is not rounded silently" { pytest test_numbers.py; }

@@ -34,20 +34,21 @@ def test_a_filtered_fold_is_refused_for_removed_events(esdb_store, caplog):
     assert caplog.text == ''
 
 
-def test_seen_warns_of_removed_events_that_no_snapshot_covers(esdb_store, caplog):
+def test_seen_refuses_destroyed_events_that_no_snapshot_covers(esdb_store, caplog):
     esdb_store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2)))
     esdb_store.seen('s')
     assert caplog.text == ''
     subprocess.run(['esdb-scavenge', '-S', esdb_store.path, '-q', '--no-require-snapshot', '--before-version', '1', 's'], check=True)
-    seen = esdb_store.seen('s')
+    raises(Incomplete, esdb_store.seen, 's')
     assert 'a decision may be wrong' in caplog.text
     caplog.clear()
-    assert esdb_store.seen(Query('s', from_version=1)) == seen
+    with Store(esdb_store.path, no_warn='removed-events') as accepting:
+        assert esdb_store.seen(Query('s', from_version=1)) == accepting.seen('s')
     esdb_store.seen('other')
     esdb_store.save_snapshot('s', {'n': 3}, 1, read_at=esdb_store.end_position())
     esdb_store.seen('s')
     assert caplog.text == ''
-    esdb_store.seen(Query('s', types='T'))
+    raises(Incomplete, esdb_store.seen, Query('s', types='T'))
     assert 'a decision may be wrong' in caplog.text
 
 

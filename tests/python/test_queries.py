@@ -122,10 +122,9 @@ def test_removed_events_are_not_left_out_silently(store, caplog):
     assert positions(store.read('a', archive=True)) == [0, 2, 4, 6]
     assert positions(store.read(Query('a', as_of=f'@{SECOND + 2}'), archive=True, reverse=True)) == [2, 0]
     assert caplog.text == ''
-    assert positions(store.read('a', from_version=1)) == [4, 6]
-    assert 'retention removed' in caplog.text
+    assert positions(store.read('a', from_version=1)) == [2, 4, 6]
     assert positions(store.load('a')[0]) == [0, 2, 4, 6]
-    past = store.read(Query('a', as_of=5))
+    past = store.read(Query('a', as_of=5), archive=False)
     raises(libesdb.Incomplete, list, past)
     assert list(past) == []
     raises(libesdb.Incomplete, store.fold, Query('b', as_of=5))

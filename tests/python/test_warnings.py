@@ -11,8 +11,6 @@ TIMED = {'log_time': '.data.time', 'since': '2024-01-01'}
 DOUBTS = [
     ('missing-time', lambda store: list(store.read(Query('web', **TIMED)))),
     ('unparsed-lines', lambda store: list(store.read(Query('text', parse='took <ms>')))),
-    ('removed-events', lambda store: store.seen('old')),
-    ('removed-events', lambda store: store.read('old', from_version=1).close()),
     ('rounded-number', lambda store: store.load('long')),
     ('rounded-number', lambda store: next(store.follow('long'))),
 ]
@@ -24,6 +22,8 @@ FAILURES = [
     ('doubtful-argument', lambda store: store.subscribe('worker', Query('web', select='.ms == 1')).close()),
     ('rounded-number', lambda store: store.load('large')),
     ('rounded-number', lambda store: next(store.read('large'))),
+    ('removed-events', lambda store: store.seen('old')),
+    ('removed-events', lambda store: store.read('old', from_version=1).close()),
     ('idempotency', lambda store: store.append('new', NewEvent('T'), idempotent=True)),
 ]
 

@@ -70,8 +70,12 @@ A program that keeps a read model passes its saved bookmark to subscribe() as `a
 
 Removed events
 --------------
-A reader that continues after a bookmark raises Incomplete if retention has removed events that it had not read. A
-reader that starts at a bare position or version only logs a warning. load() leaves out erased events.
+read() and follow() include archived events, and open archives only if the query needs some. They raise Incomplete if an
+archive is away, unless archive=False limits them to the log. They also do if the query's `since`, `from_position` or
+`from_version` is above 0 and reaches destroyed events. So does seen(), whatever the range.
+
+A reader that continues after a bookmark raises Incomplete if retention has destroyed events that it had not read. An
+open reader also does if retention archives such events. load() leaves out erased events.
 
 If events that existed at the time of `as_of` were removed since, the reader raises Incomplete at its end, and logs a
 warning if they may precede its first event. A reader can go on after Incomplete, Invalid and Corrupt, in either
@@ -79,8 +83,6 @@ direction.
 
 A fold over events that retention or a truncation has destroyed raises Incomplete. To ask only about the remaining
 events, give the query a later `since`, or pass snapshot=False.
-seen() logs a warning about such events, and `fail_if` raises Incomplete. In a strict Store, read() and follow()
-raise Incomplete if the query has a range that reaches removed events.
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that
 notice together with the name of the stream. A reader that continues from an earlier bookmark then raises Incomplete,

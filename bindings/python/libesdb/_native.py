@@ -82,7 +82,6 @@ SAVE_LAZY = 1
 
 # Why a range may lack events
 LACK_REMOVED = 0
-LACK_UNREAD = 1
 LACK_LOST = 2
 
 # Sizes in bytes
@@ -426,6 +425,8 @@ archive_cursor_merge = function("archive_cursor_merge", c_int, c_void_p, P(Query
 archive_cursor_next = function("archive_cursor_next", c_int, c_void_p, P(Event), P(Error))
 archive_cursor_close = function("archive_cursor_close", None, c_void_p)
 past_is_whole_archived = function("past_is_whole_archived", c_int, c_void_p, c_void_p, P(Query), P(Error))
+query_needs_archives = function("query_needs_archives", c_bool, c_void_p, P(Query))
+query_check_missing = function("query_check_missing", c_int, c_void_p, P(Query), c_void_p, c_bool, P(Error))
 archive_range_lacks = function("archive_range_lacks", c_int, c_void_p, P(Query), P(Error))
 
 selector_write = function("selector_write", c_int, P(Query), P(c_char_p), P(Error))

@@ -17,6 +17,7 @@ from uuid import UUID
 from . import _native as c
 from ._errors import Error, Incomplete, UsageError, call, split_warning
 from ._handles import Finalized
+from ._readers import open_needed_archives
 from ._values import encode_program, json_text
 from ._warnings import Audience, fail, refuse_doubts, warn
 
@@ -119,9 +120,7 @@ class Query:
             q.where, q.where_count = _wheres(where)
         self._has_no_sets = any_of in ([], ())
         sets = None if self._has_no_sets else any_of
-        self._has_range = (
-            max(q.from_position, q.from_version, q.since_us) > 0 or min(q.to_position, q.to_version, q.until_us) < c.UINT64_MAX
-        )
+        self._has_start = max(q.from_position, q.from_version, q.since_us) > 0
         times = _move_times(q, log_time, log_time_format, log_time_only)
         special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
         q.match = _match(match, special)
@@ -290,10 +289,6 @@ def as_query(selection: Selection) -> Query:
     return selection if isinstance(selection, Query) else Query([selection])
 
 
-def has_range(query: Query) -> bool:
-    return bool(query._has_range)
-
-
 def _refuse_empty_union(query: Query) -> None:
     """A list that happens to be empty must not make a program read everything. A condition only becomes stricter."""
     if query._has_no_sets:
@@ -345,13 +340,22 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
 
 def _selects_any_event(query: Query, db: c_void_p) -> bool:
     """An error counts as no event, because the read that follows reports it."""
-    cursor = c_void_p()
+    cursor, archives, merged = c_void_p(), c_void_p(), c_void_p()
     try:
-        call(c.cursor_resume, db, encode_query(query, db), None, 0, cursor)
-        return call(c.cursor_next, cursor, c.Event()) == 0
+        q = encode_query(query, db)
+        q.limit = min(q.limit, 1)
+        q.flags |= c.ON_DEMAND
+        call(c.cursor_resume, db, q, None, 0, cursor)
+        open_needed_archives(db, q, True, archives)
+        if not archives:
+            return call(c.cursor_next, cursor, c.Event()) == 0
+        call(c.archive_cursor_merge, archives, q, cursor, merged)
+        return call(c.archive_cursor_next, merged, c.Event()) == 0
     except Error:
         return False
     finally:
+        c.archive_cursor_close(merged)
+        c.archive_close(archives)
         c.cursor_close(cursor)
 
 
@@ -368,6 +372,17 @@ def leave_out_later_archives(query: Query, q: Any) -> None:
     """If `as_of` is a time, its position may be among removed events, and then does not separate them."""
     if query._as_of_us is not None:
         q.until_us = min(q.until_us, query._as_of_us)
+
+
+def encode_for_reader(query: Query, db: c_void_p, from_version: int = 0, *, follows: bool = False) -> Any:
+    """Like encode_query(), with two more attributes: whether the program has named a start, and `until_us` for archives."""
+    q = encode_query(query, db, follows=follows)
+    q.from_version = max(q.from_version, c.number(from_version))
+    q.has_start = query._has_start or from_version > 0
+    then = c.Query.from_buffer_copy(q)
+    leave_out_later_archives(query, then)
+    q.archived_until_us = then.until_us
+    return q
 
 
 def check_can_follow(query: Query) -> None:

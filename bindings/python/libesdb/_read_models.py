@@ -18,11 +18,10 @@ from . import _native as c
 from ._errors import Incomplete, NotFound, Unavailable, UsageError, ask, call
 from ._handles import Handle
 from ._links import LinkWatch
-from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, open_archives, print_bookmark
+from ._readers import IN_ARCHIVES, WAIT_MS, Delivery, Fetch, Reader, Source, open_archives, print_bookmark
 from ._values import Event
 from ._warnings import Audience, refuse_doubts, warn
 
-IN_ARCHIVES = c.UINT64_MAX  # as `checked`, it marks a bookmark of the first stage
 NOTICE_TYPES = (b"$event-erased", b"$stream-closed")
 
 

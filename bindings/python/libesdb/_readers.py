@@ -40,6 +40,7 @@ T = TypeVar("T")
 WAIT_MS = 200  # how long stop() and close() may go unnoticed
 POLL_MS = 50  # how often a follower looks for events if it cannot wait in its handle, because that is shared
 STEP_MAX = 100_000  # a long search returns now and then, so that signals are handled
+IN_ARCHIVES = c.UINT64_MAX  # as `checked`, it marks a place among archived events
 CLIENT = 1  # a consumer can serve several clients, but here it has only one
 
 
@@ -467,38 +468,97 @@ def open_archives(db: c_void_p, where: bytes | None, out: c_void_p) -> None:
     call(c.archive_open, db, where, c.SEARCH_ARCHIVES if where is None else c.READ, out)
 
 
-class ArchiveReader(Reader):
-    """A Reader that adds the archived events. `where` is as for open_archives()."""
+def open_needed_archives(db: c_void_p, query: Any, where: bool | bytes, out: c_void_p) -> None:
+    """Opens a location that is named. True opens all of the store's, but only if the query needs any."""
+    if isinstance(where, bytes):
+        open_archives(db, where, out)
+    elif where and c.query_needs_archives(db, query):
+        open_archives(db, None, out)
 
-    def __init__(self, handle: Handle, audience: Audience, query: Any, where: bytes | None, timeout: float | None) -> None:
+
+class WholeReader(Reader):
+    """A Reader that adds the archived events that it needs, and refuses a start that reaches destroyed events.
+
+    `query` is from encode_for_reader(), and `where` is as for open_needed_archives().
+    While `_merged` is open, it reads from that; otherwise from the log."""
+
+    def __init__(
+        self, handle: Handle, audience: Audience, query: Any, after: Any, where: bool | bytes, follows: bool, timeout: float | None
+    ) -> None:
         self._where = where
         self._archive = c_void_p()
         self._merged = c_void_p()
-        query.flags |= c.ON_DEMAND
-        super().__init__(handle, audience, query, None, False, timeout)
+        super().__init__(handle, audience, query, after, follows, timeout)
 
-    @property
-    def bookmark(self) -> str:
-        raise UsageError("reading with an archive has no bookmark")
-
-    def _deadline(self) -> float:
+    def _advance(self, wait_ms: int) -> Delivery:
         """A timeout of 0 asks not to wait for events. The cursor pauses after each archive, but that is no waiting."""
-        return math.inf if self.timeout == 0 else super()._deadline()
+        delivery = super()._advance(wait_ms)
+        while self._merged and self.timeout == 0 and self._fetch.code == [c.PAUSED] and not (self._is_stopped or self._is_closed):
+            delivery = super()._advance(wait_ms)
+        return delivery
 
     def _open(self) -> None:
+        """The cursor of the log comes first, because it reports whatever is removed later."""
         super()._open()
-        open_archives(self._db, self._where, self._archive)
-        call(c.archive_cursor_merge, self._archive, self._query, self._native, self._merged)
+        rest = c.Query.from_buffer_copy(self._query)
+        rest.owner = self._query
+        if self._after is not None:
+            rest.from_position = max(rest.from_position, self._after.position)
+        open_needed_archives(self._db, rest, self._where, self._archive)
+        if self._after is None:
+            needs_all = self._query.has_start
+        else:  # a cursor that continues at a bookmark reports removals itself
+            needs_all = bool(self._archive) and rest.from_position > 0
+        if needs_all and rest.as_of == c.UINT64_MAX:  # a reader of the past has a stricter check
+            call(c.query_check_missing, self._db, rest, self._archive, False)
+        if self._archive:
+            self._merge(rest)
+
+    def _merge(self, rest: Any) -> None:
+        if self._after is not None:  # or else it would report the archived events as removed
+            super()._release()
+            call(c.cursor_resume, self._db, rest, None, 0, self._native)
+        rest.until_us = self._query.archived_until_us
+        rest.flags |= c.ON_DEMAND
+        self._query = rest
+        call(c.archive_cursor_merge, self._archive, rest, self._native, self._merged)
+        self._fetch.before = c.Bookmark(position=rest.from_position, checked=IN_ARCHIVES)
 
     def _call_cursor(self, fetch: Fetch) -> None:
-        c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
+        if self._merged and fetch.before.checked != IN_ARCHIVES:  # a follower goes on in the log
+            self._close_merged()
+        if self._merged:
+            c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
+        else:
+            super()._call_cursor(fetch)
+
+    def _note_bookmark(self, bookmark: Any) -> None:
+        """The cursor of the log is ahead of the merged events until these have ended, and a limit may end them early."""
+        fetch = self._fetch
+        if not self._merged or (fetch.code == [c.END] and self._query.limit == c.UINT64_MAX):
+            super()._note_bookmark(bookmark)
+        else:
+            bookmark.position = self._event.position + 1 if fetch.code == [0] else fetch.before.position
+            bookmark.checked = IN_ARCHIVES
+
+    def _place(self) -> Any:
+        """A bookmark among archived events has checked no removals, so a reader of the log alone reports those events."""
+        place = super()._place()
+        if place.checked != IN_ARCHIVES:
+            return place
+        made = c.Bookmark()
+        self._use(call, c.bookmark_make, self._db, place.position, made)
+        return made
 
     def _find_missing_past(self, query: Any) -> str | None:
-        return ask(c.past_is_whole_archived, self._db, self._archive, query)
+        return ask(c.past_is_whole_archived, self._db, self._archive, query) if self._archive else super()._find_missing_past(query)
 
-    def _release(self) -> None:
+    def _close_merged(self) -> None:
         merged, self._merged = self._merged, c_void_p()
         c.archive_cursor_close(merged)
+
+    def _release(self) -> None:
+        self._close_merged()
         archive, self._archive = self._archive, c_void_p()
         c.archive_close(archive)
         super()._release()

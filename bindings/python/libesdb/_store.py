@@ -6,9 +6,7 @@ memory is copied before the handle goes back. Readers and subscriptions keep the
 
 import errno
 import functools
-import itertools
 import os
-import sys
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
@@ -38,13 +36,13 @@ from ._query import (
     Selection,
     as_query,
     check_can_follow,
+    encode_for_reader,
     encode_query,
-    has_range,
     leave_out_later_archives,
     set_subscribed_query,
 )
 from ._read_models import BookmarkedSubscription
-from ._readers import ArchiveReader, Reader, Source, Subscription, open_archives
+from ._readers import Reader, Source, Subscription, WholeReader, open_archives, open_needed_archives
 from ._values import (
     Aggregate,
     Event,
@@ -60,7 +58,7 @@ from ._values import (
     json_or_bytes,
     json_text,
 )
-from ._warnings import Audience, Audiences, fail, refuse_doubts, warn
+from ._warnings import Audiences, fail, refuse_doubts
 
 M = TypeVar("M", bound=Callable[..., Any])
 P = ParamSpec("P")
@@ -122,41 +120,24 @@ def _is_permanently_deleted(handle: Handle, conflict: Conflict) -> bool:
     return bool(c.append(handle.db, handle.batch, 0, c.Receipt(), None) == c.ECONFLICT)
 
 
-def _warn_of_removals(handle: Handle, q: Any) -> bool:
-    """Unlike a bookmark, a position or version does not say whether the program knows of what was removed after it."""
-    if q.from_position == 0 and q.from_version == 0:
-        return False
-    if missing := ask(c.range_lacks, handle.db, q, c.LACK_UNREAD):
-        warn("removed-events", missing)
-    return bool(missing)
-
-
-def _find_removed(handle: Handle, q: Any, archive: bool | str | os.PathLike[str]) -> str | None:
-    """Describes the removed events of the range that a read with this `archive` does not get."""
-    missing = ask(c.range_lacks, handle.db, q, c.LACK_REMOVED)
-    if not missing or not archive:
-        return missing
-    archives = c_void_p()
-    try:
-        open_archives(handle.db, _location(archive), archives)
-        return ask(c.archive_range_lacks, archives, q)
-    finally:
-        c.archive_close(archives)
-
-
-def _warn_of_decision(handle: Handle, q: Any, reason: int, name: str) -> None:
-    """Warns if events are missing that a decision may need. A stream's snapshot stands for those that it covers."""
-    if q.as_of != c.UINT64_MAX or not (missing := ask(c.range_lacks, handle.db, q, reason)):
+def _check_decision(handle: Handle, q: Any) -> None:
+    """Raises Incomplete if events are gone that a decision may need. A stream's snapshot stands for those that it covers."""
+    if q.as_of != c.UINT64_MAX:
         return  # a reader of the past has a stricter check
+    if not any(ask(c.range_lacks, handle.db, q, reason) for reason in (c.LACK_REMOVED, c.LACK_LOST)):
+        return
     if q.stream_count == 1 and not q.flags & c.REGEX and not c.query_has_filter(q):
         latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
         snapshot = c.Snapshot()
         if c.snapshot_load(handle.db, q.streams[0], latest, snapshot, None) == 0:
             q.from_version = max(q.from_version, snapshot.version + 1)
             c.snapshot_release(snapshot)
-            missing = ask(c.range_lacks, handle.db, q, reason)
-    if missing:
-        warn(name, f"{missing} (a decision may be wrong; if they do not matter, give seen() other streams or a later range)")
+    archives = c_void_p()
+    try:
+        open_needed_archives(handle.db, q, True, archives)
+        call(c.query_check_missing, handle.db, q, archives, True)
+    finally:
+        c.archive_close(archives)
 
 
 def _provide_archives(fold: c_void_p, handle: Handle, query: Selection, where: bytes | None, opened: c_void_p) -> None:
@@ -346,14 +327,13 @@ class Store:
     def seen(self, query: Selection, *, consistent: bool = False) -> str:
         """The condition that the query's result has not changed. Take it before reading; join several with +.
 
-        Logs a warning if events in the query's range were removed or lost. The range is no part of the condition."""
+        Raises Incomplete if events in the query's range were destroyed or lost. The range is no part of the condition."""
         condition = c_char_p()
         with self._borrow(consistent) as handle:
             q = encode_query(query, handle.db)
             call(c.seen, handle.db, q, condition)
             seen = c.take(condition)
-            _warn_of_decision(handle, q, c.LACK_REMOVED, "removed-events")
-            _warn_of_decision(handle, q, c.LACK_LOST, "lost-events")
+            _check_decision(handle, q)
         return seen
 
     @_in_turn
@@ -435,32 +415,22 @@ class Store:
         reverse: bool = False,
         limit: int | None = None,
         from_version: int = 0,
-        archive: bool | str | os.PathLike[str] = False,
+        archive: bool | str | os.PathLike[str] = True,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> Reader:
         """Iterates over the selected events in the order of the log, from its start or `after` a bookmark.
 
-        `archive` adds archived events. True searches the store's own archive directory, those of its policies,
-        and the others to which it has archived. A location searches only that location.
-        If finding an event takes more than `timeout` seconds, the reader raises Timeout."""
-        if archive and after is not None:
-            raise UsageError("reading with an archive cannot begin at a bookmark")
-        query = as_query(query)
+        Archived events are included, from all directories to which the store has archived. `archive` can name one location
+        instead, and False reads only the log. Raises Incomplete if an archive is away, or if the query has a start that
+        reaches destroyed events. If finding an event takes more than `timeout` seconds, the reader raises Timeout."""
         handle = self._borrow(consistent)  # if an argument is wrong, it is dropped and closes itself
-        q = encode_query(query, handle.db)
-        q.from_version = max(q.from_version, c.number(from_version))
+        q = encode_for_reader(as_query(query), handle.db, from_version)
         if reverse:
             q.flags |= c.REVERSE
         if limit is not None:
             q.limit = min(q.limit, c.number(limit))
-        is_range = has_range(query) or from_version > 0
-        if not archive:
-            return self._reader(handle, q, after, is_range, follows=False, timeout=timeout)
-        leave_out_later_archives(query, q)
-        if is_range and self._audiences.is_strict:
-            self._warn_of_range(handle, q, archive)
-        return self._track(ArchiveReader(handle, self._audiences.make(), q, _location(archive), timeout))
+        return self._reader(handle, q, after, archive, follows=False, timeout=timeout)
 
     @_in_turn
     def follow(
@@ -468,6 +438,7 @@ class Store:
         query: Selection = Query(),
         *,
         after: str | None = None,
+        archive: bool | str | os.PathLike[str] = True,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> Reader:
@@ -475,8 +446,8 @@ class Store:
         query = as_query(query)
         check_can_follow(query)
         handle = self._borrow(consistent)
-        q = encode_query(query, handle.db, follows=True)
-        return self._reader(handle, q, after, has_range(query), follows=True, timeout=timeout)
+        q = encode_for_reader(query, handle.db, follows=True)
+        return self._reader(handle, q, after, archive, follows=True, timeout=timeout)
 
     @overload
     def subscribe(
@@ -702,38 +673,15 @@ class Store:
                 call(c.confirm, handle.db, self._pool.timeout_ms)
         return self._pool.borrow()
 
-    def _warn_of_range(self, handle: Handle, q: Any, archive: bool | str | os.PathLike[str] = False) -> None:
-        """Whoever writes a range expects all of it, or as much as fills the limit."""
-        if q.as_of != c.UINT64_MAX or not (missing := _find_removed(handle, q, archive)):
-            return  # a reader of the past has a stricter check
-        if q.limit != c.UINT64_MAX:
-            covered = c.Query.from_buffer_copy(q)
-            reader: Reader
-            if archive:
-                reader = ArchiveReader(self._pool.borrow(), Audience(logs=False), covered, _location(archive), None)
-            else:
-                reader = Reader(self._pool.borrow(), Audience(logs=False), covered, None, False, None)
-            with reader:
-                last = next(itertools.islice(reader, min(q.limit - 1, sys.maxsize), None), None)
-            if last is not None:
-                setattr(covered, "from_position" if q.flags & c.REVERSE else "to_position", last.position)
-                missing = _find_removed(handle, covered, archive)
-        if missing:
-            advice = "" if archive else "read(archive=True) includes any that were archived; "
-            warn("removed-events", f'{missing} ({advice}no_warn="removed-events" silences this warning)')
-
     def _reader(
-        self, handle: Handle, query: Any, after: str | None, is_range: bool, follows: bool, timeout: float | None
+        self, handle: Handle, query: Any, after: str | None, archive: bool | str | os.PathLike[str], follows: bool, timeout: float | None
     ) -> Reader:
         bookmark = None
-        if after is None:
-            if not _warn_of_removals(handle, query) and is_range and self._audiences.is_strict:
-                self._warn_of_range(handle, query)
-        else:
+        if after is not None:
             bookmark = c.Bookmark()
             call(c.bookmark_parse, c.text(after), bookmark)
-        reader = Reader(self._pool.share_if_crowded(handle), self._audiences.make(), query, bookmark, follows, timeout)
-        return self._track(reader)
+        where = _location(archive) or bool(archive)
+        return self._track(WholeReader(self._pool.share_if_crowded(handle), self._audiences.make(), query, bookmark, where, follows, timeout))
 
     def _track(self, source: S) -> S:
         self._pool.add_source(source)
