@@ -110,6 +110,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->json = cmd_records_wanted();
     r->flags = cmd_flag("system", ESDB_WITH_SYSTEM) | cmd_flag("literal", ESDB_LITERAL) | cmd_flag("regex", ESDB_REGEX);
     r->count = cmd_has("count");
+    r->only_archived = cmd_has("archived");
     r->exit_status = cmd_has("exit-status");
     r->hard = cmd_has("hard");
     r->reason = fmt_text(cmd_text("reason"));

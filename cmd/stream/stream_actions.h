@@ -22,7 +22,7 @@ enum cmd_stream_action {
 struct cmd_stream_request {
     enum cmd_stream_action action;
     unsigned flags; /* list: of esdb_stream_list_open */
-    bool json, count, exit_status;
+    bool json, count, exit_status, only_archived;
     bool has_at; /* version */
     uint64_t at_us;
     bool hard; /* delete */

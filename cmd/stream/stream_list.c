@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "cmd/stream/stream_actions.h"
+#include "libcore/base/error.h"
 #include "libcore/ops/stream_count.h"
+#include "libcore/store/range_check.h"
 
 struct source {
     esdb_stream_list *list;
@@ -38,10 +40,32 @@ static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bo
     cmd_out_text(out, "}\n");
 }
 
-static int advance(struct source *s, struct esdb_error *err) {
-    int rc = esdb_stream_list_next(s->list, &s->info, err);
-    s->ended = rc != 0;
-    return rc == ESDB_END ? 0 : rc;
+/* Returns 1 if the streams that the pattern selects have archived events, 0, or an error. An absent pattern selects all. */
+static int has_archives(esdb *db, struct esdb_text pattern, unsigned flags, struct esdb_error *err) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
+    struct esdb_error why = {0};
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = pattern.at ? flags : ESDB_ALL | (flags & ESDB_WITH_SYSTEM);
+    q.streams = &pattern;
+    q.stream_count = pattern.at ? 1 : 0;
+    const int rc = es_range_check(db, &q, &check, &why);
+    return rc == ESDB_EINCOMPLETE ? 1 : es_pass_on(err, rc, &why);
+}
+
+static int advance(esdb *db, struct source *s, const struct cmd_stream_request *r, struct esdb_error *err) {
+    int is_wanted = 0;
+    while (is_wanted == 0) {
+        const int rc = esdb_stream_list_next(s->list, &s->info, err);
+        s->ended = rc != 0;
+        if (s->ended)
+            return rc == ESDB_END ? 0 : rc;
+        if (!r->only_archived)
+            return 0;
+        if (s->info.first_version > 0)
+            is_wanted = has_archives(db, s->info.stream_id, ESDB_LITERAL | ESDB_WITH_SYSTEM, err);
+    }
+    return is_wanted < 0 ? is_wanted : 0;
 }
 
 static struct source *least(struct source *sources, int count) {
@@ -58,7 +82,7 @@ static int merge(esdb *db, struct source *sources, int count, const struct cmd_s
     struct cmd_out *out = cmd_stdout();
     int rc = 0;
     for (int i = 0; i < count && rc == 0; i++)
-        rc = advance(&sources[i], err);
+        rc = advance(db, &sources[i], r, err);
     for (struct source *s; rc == 0 && !out->failed && (s = least(sources, count)) != NULL;) {
         if (!r->count && (rc = es_stream_recount(db, &s->info, err)) != 0)
             break;
@@ -68,9 +92,9 @@ static int merge(esdb *db, struct source *sources, int count, const struct cmd_s
             cmd_out_flush(out); /* show the first line at once, however long the rest takes */
         for (struct source *t = sources; t < sources + count && rc == 0; t++)
             if (t != s && !t->ended && fmt_text_equal(t->info.stream_id, s->info.stream_id))
-                rc = advance(t, err);
+                rc = advance(db, t, r, err);
         if (rc == 0)
-            rc = advance(s, err);
+            rc = advance(db, s, r, err);
     }
     return rc;
 }
@@ -83,10 +107,10 @@ int cmd_stream_list(esdb *db, const struct cmd_stream_request *r, char **pattern
     struct source *sources = cmd_alloc((size_t)wanted * sizeof *sources);
 
     cmd_records_begin("stream_id,count,first_version,last_version");
-    while (opened < wanted && rc == 0) {
-        struct esdb_text pattern = count ? fmt_text(patterns[opened]) : (struct esdb_text){0};
-        rc = esdb_stream_list_open(db, pattern, r->flags, &sources[opened].list, &err);
-        if (rc == 0)
+    for (int i = 0; i < wanted && rc == 0; i++) {
+        struct esdb_text pattern = count ? fmt_text(patterns[i]) : (struct esdb_text){0};
+        rc = r->only_archived ? has_archives(db, pattern, r->flags, &err) : 1; /* which may spare the whole list */
+        if (rc == 1 && (rc = esdb_stream_list_open(db, pattern, r->flags, &sources[opened].list, &err)) == 0)
             opened++;
     }
     if (rc == 0 && !r->json && !r->count) {

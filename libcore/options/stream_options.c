@@ -6,6 +6,7 @@ const struct es_option es_stream_list_options[] = {
     {0, "literal", NULL, "take PATTERN literally: *, ? and \\ are ordinary characters", .flags = ES_REMOTE,
      .rest_help = "stream names are not patterns", .actions = "list"},
     {0, "regex", NULL, "stream names are POSIX extended regular expressions", .flags = ES_REMOTE, .actions = "list"},
+    {0, "archived", NULL, "only streams of which retention has archived events", .flags = ES_REMOTE, .actions = "list"},
     {0, "count", NULL, "print the number of streams only", .flags = ES_REMOTE,
      .rest_help = "the number of streams only", .actions = "list", .other_names = "-c"},
     {0, "exit-status", NULL, "exit with status 4 if nothing matched", .flags = ES_REMOTE,

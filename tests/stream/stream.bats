@@ -24,6 +24,22 @@ names() {
     assert_equal "${#lines[@]}" 3
 }
 
+@test "list --archived prints the streams of which retention has archived events" {
+    new_store other
+    for stream in kept log-1 log-2 expired truncated deleted; do seq 3 | esdb-append -q --lines -t Line "$stream"; done
+    assert_silent esdb-stream list --archived
+    esdb-scavenge -q --no-require-snapshot --before-version 2 --archive 'log-*' deleted
+    esdb-scavenge -q --no-require-snapshot --before-version 2 expired
+    esdb-stream truncate --before 2 truncated
+    esdb-stream delete deleted
+    esdb-append -q -t Line --no-data deleted
+    run -0 esdb-stream list --archived -o csv --no-header
+    assert_equal "$(tr -d '\r' <<<"$output" | xargs)" 'log-1,1,2,2 log-2,1,2,2'
+    run -0 esdb-stream list --archived --count kept log-2 'log-*'
+    assert_output 2
+    run -4 esdb-stream list --archived --exit-status 'e*'
+}
+
 @test "list takes patterns; a stream that several match is printed once, in order" {
     run esdb-stream list 'orders-*' '*-2' 'a*'
     assert_success
