@@ -40,10 +40,10 @@ export function filterForm(view, filters) {
   const edited = () => Object.fromEntries(inputs.filter(i => i.value !== i.defaultValue).map(i => [i.name, valueOf(i)]));
   const more = el('button.more', {type: 'button', ariaExpanded: 'false',
     onclick: () => { more.ariaExpanded = more.ariaExpanded !== 'true'; }}, 'More');
-  const archives = el('input', {type: 'checkbox', name: 'archives', checked: Boolean(filters.archives),
-    onchange: () => archives.form.requestSubmit()});
-  return el('form.filters.of-events', onSubmit(() => address(view, {...filters, ...edited(), archives: archives.checked || null})),
-    inputs.map(i => el('label', FILTERS[i.name][0], i)), el('label.switch', archives, 'Include archives'), el('button', 'Filter'), more);
+  const noArchive = el('input', {type: 'checkbox', name: 'no-archive', checked: Boolean(filters['no-archive']),
+    onchange: () => noArchive.form.requestSubmit()});
+  return el('form.filters.of-events', onSubmit(() => address(view, {...filters, ...edited(), 'no-archive': noArchive.checked || null})),
+    inputs.map(i => el('label', FILTERS[i.name][0], i)), el('label.switch', noArchive, 'Leave out archives'), el('button', 'Filter'), more);
 }
 
 // The filters that are set; a click removes one.
@@ -52,9 +52,9 @@ export function activeFilters(view, filters) {
     const text = `${name === 'search' ? 'Search' : FILTERS[name][0]}: ${shownValue(name, filters[name])}`;
     return el('a.chip', {href: address(view, {...filters, [name]: ''}), title: `Remove ${visible(text)}`}, el('span', text), el('b', '×'));
   });
-  const {name, archives, columns, by} = filters;
+  const {name, 'no-archive': noArchive, columns, by} = filters;
   return chips.length > 0 && el('p.active', chips,
-    chips.length > 1 && el('a', {href: address(view, {name, archives, columns, by, 'log-time': ''})}, 'Remove all'));
+    chips.length > 1 && el('a', {href: address(view, {name, 'no-archive': noArchive, columns, by, 'log-time': ''})}, 'Remove all'));
 }
 
 // The members of the data that are shown as columns, and the one by which events are counted.

@@ -5,7 +5,7 @@ import {faultOfNames, valueTest} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'archives', 'columns', 'by', 'no-warn'];
+const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'no-archive', 'columns', 'by', 'no-warn'];
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
 // Returns the parameters that select events and members of their data, without those that say which page of them is shown.
@@ -37,8 +37,8 @@ const pathsIn = list => (list.match(/(?:"[^"]*"|[^,])+/g) ?? []).map(path => pat
 //
 // The tests skip events on which the user's condition fails, and the scope accepts that events were removed. warnings.js asks about
 // both, once for the whole selection; `unguardedSelect` is for that.
-export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, archives, columns, by,
-  'no-warn': accepted}) {
+export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, columns, by,
+  'no-archive': noArchive, 'no-warn': accepted}) {
   const fault = faultOfNames(columns) || faultOfNames(by, 1);
   if (fault) throw new Error(fault);
   const [begin, end] = [since, before].map(text => text ? timeOf(text) : undefined);
@@ -51,10 +51,20 @@ export function selectionOf({name, search, stream, category, type, where, since,
   const paths = pathsIn(logTime), logged = paths.length > 0 && {'log-time': paths, ...timeRange(begin ?? 0, end)};
   return {
     scope: {stream: name || stream || readableStreams(), literal: name && true, ...!logged && timeRange(begin, end),
-      'with-archive': archives && true, 'no-warn': ['removed-events', accepted].filter(Boolean).join()},
+      'no-archive': noArchive && true, 'no-warn': ['removed-events', accepted].filter(Boolean).join()},
     tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search), ...logged},
     unguardedSelect: condition && selectWith(condition),
   };
+}
+
+// Returns whether the streams of a query have archived events, which it does not leave out; null if the token may not ask.
+export async function needsArchives({stream, literal, 'no-archive': noArchive}, signal) {
+  try {
+    return !noArchive && (await getLines('streams', {stream, literal, archived: true}, signal, {limit: 1})).length > 0;
+  } catch (problem) {
+    if (problem.status !== 403) throw problem;
+    return null;
+  }
 }
 
 // Returns the position and time of the first event of a query; undefined if there is none, null if a stream does not exist.
@@ -114,7 +124,8 @@ export class Scan {
   get isAtEnd() { return this.low > this.high; }
 
   async read(signal, progress) {
-    const maySearchLong = ['select', 'grep', 'match', 'log-time', 'with-archive'].some(name => this.query[name]);
+    const maySearchLong = ['select', 'grep', 'match', 'log-time'].some(name => this.query[name]) ||
+      this.size > WINDOW_MIN && await needsArchives(this.query, signal) !== false;
     while (!this.isAtEnd && this.lines.length < this.limit) {
       const width = maySearchLong ? this.#window : Infinity, limit = this.limit - this.lines.length;
       const from = this.reverse ? Math.max(this.low, this.high - width + 1) : this.low;

@@ -3,8 +3,8 @@ import {dataText} from './data_text.js';
 import {save} from './download.js';
 import {el, eventAddress, eventLink, facts, fill, heading, link, size, streamLink, time, typeBadge} from './elements.js';
 import {members, parseEvent, pretty, stringOf} from './json_text.js';
-import {getLines, getWhole, run} from './requests.js';
-import {Scan, filtersOf, locate, selectionOf} from './selection.js';
+import {getLines, getWhole, readableStreams, run} from './requests.js';
+import {Scan, filtersOf, locate, needsArchives, selectionOf} from './selection.js';
 import {task} from './task.js';
 
 const SHOWN_MAX = 50000; // characters of data or metadata
@@ -68,6 +68,9 @@ async function causesAndEffects(e, signal) {
   const effects = (await trace('effects', e.event_id, {all: true, limit: EFFECTS_MAX + 1}, signal, notes)).filter(isOther);
   if (causes.splice(CAUSES_MAX).length > 0) notes.add(`Only the nearest ${CAUSES_MAX} causes are shown.`);
   if (effects.splice(EFFECTS_MAX).length > 0) notes.add(`Only the first ${EFFECTS_MAX} effects are shown.`);
+  if (await needsArchives({stream: readableStreams()}, signal))
+    notes.add(['Some events are archived, and causes and effects among them are not shown. ',
+      link('events', {where: `causation_id=${e.event_id}`}, 'Search everywhere for its direct effects')]);
   if (causes.length + effects.length + notes.size === 0) notes.add('This event has no cause and no effects.');
   const rows = [...causes.reverse().map((cause, depth) => linkRow(cause, depth, false)),
     ...effectTree(e, effects).map(([effect, depth]) => linkRow(effect, causes.length + depth, effect === e))];
@@ -95,7 +98,7 @@ function steps(e, filters, lifetime) {
     el('button', {id: `previous${id}`, onclick: () => step(among, true)}, '← Previous'),
     el('button', {id: `next${id}`, onclick: () => step(among, false)}, 'Next →'));
   return el('p.toolbar', pair('', filters, Object.keys(filters).length > 0 ? 'In the selection' : 'In the store'),
-    pair('-in-stream', {name: e.stream_id, archives: filters.archives}, 'In its stream'),
+    pair('-in-stream', {name: e.stream_id, 'no-archive': filters['no-archive']}, 'In its stream'),
     link(filters.name ? 'stream' : 'events', {...filters, at: position}, 'Show in the list'), status);
 }
 
@@ -103,7 +106,7 @@ function details(line, filters, lifetime) {
   const e = parseEvent(line), metadata = members(e.metadata), links = el('div', el('p.quiet', 'Loading…'));
   const sameAs = key => {
     const id = stringOf(metadata.get(key));
-    return id && link('events', {where: `${key}=${id}`, archives: filters.archives}, id.slice(0, 255));
+    return id && link('events', {where: `${key}=${id}`, 'no-archive': filters['no-archive']}, id.slice(0, 255));
   };
   const download = () => save(`event-${e.position}.json`, new Blob([line, '\n'], {type: 'application/json'}));
   run(lifetime, async signal => fill(links, await causesAndEffects(e, signal)), {failed: () => fill(links)});
@@ -114,7 +117,7 @@ function details(line, filters, lifetime) {
       el('section', el('h2', 'Event'),
         facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
           ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
-        el('h2', 'Causes and effects'), links, filters.archives && el('p.quiet', 'Causes and effects do not include archived events.'))),
+        el('h2', 'Causes and effects'), links)),
   ];
 }
 
@@ -122,10 +125,10 @@ export function eventView({stream, position = '0', in: among}, lifetime) {
   const filters = filtersOf(Object.fromEntries(new URLSearchParams(among)));
   const content = el('div', heading('Event'), el('p.empty', 'Loading…'));
   const missing = (...text) => [heading('Event'), el('p.empty.card', text)];
-  const reason = filters.archives ? ['It may have been deleted.'] : ['It may have been deleted or archived. ',
-    el('a', {href: eventAddress({stream_id: stream, position}, {...filters, archives: true})}, 'Include archives')];
+  const reason = !filters['no-archive'] ? ['It may have been deleted.'] : ['It may have been deleted or archived. ',
+    el('a', {href: eventAddress({stream_id: stream, position}, {...filters, 'no-archive': null})}, 'Include archives')];
   run(lifetime, async signal => {
-    const {scope} = selectionOf({name: stream, archives: filters.archives});
+    const {scope} = selectionOf({name: stream, 'no-archive': filters['no-archive']});
     const [line] = await getWhole('events', {...scope, from: position, to: position}, signal);
     fill(content, line ? details(line, filters, lifetime) : missing(`There is no event at position ${position}. `, ...reason));
   }, {failed: () => fill(content, missing('The event could not be read.'))});

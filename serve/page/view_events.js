@@ -7,7 +7,7 @@ import {parseEvent} from './json_text.js';
 import {memberOf, namesIn, quotedNameIn, valueText} from './members.js';
 import {overview} from './overview.js';
 import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
-import {Scan, filtersOf, isCondition, locate, lowerAscii, positionAt, selectionOf, timeOf} from './selection.js';
+import {Scan, filtersOf, isCondition, locate, lowerAscii, needsArchives, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
 import {epochUsOf, shortText} from './times.js';
 import {checkMembers, checkSelection, explainEmptySelection, showMessage} from './warnings.js';
@@ -17,6 +17,7 @@ const ROWS_AFTER = 10; // of those, from the target of a jump on
 const DATA_MAX = 200;  // characters in a row
 const DRAW_MS = 200;   // between updates of the table, however fast events come
 const HEARTBEAT_S = 10;
+const INCOMPLETE = 9;  // an exit status
 const LOGGED_FIELDS = 'position,stream_id,version,event_type,time,data'; // of a row that shows the logged time
 
 const positionOf = line => Number(parseEvent(line).position);
@@ -82,7 +83,7 @@ async function follow(query, signal, show) {
   }
 }
 
-// Returns the status and the button that pauses.
+// Returns the status and the button that pauses. The second argument of show() says whether a connection has just begun.
 function liveControls(query, lifetime, show, failed) {
   const status = el('span', {role: 'status'}), button = el('button', {id: 'pause', onclick: toggle});
   let running = false, attempt;
@@ -93,8 +94,11 @@ function liveControls(query, lifetime, show, failed) {
         recovered();
         fill(status, state('good', 'Live'));
       }
+      show(lines, !live);
       live = true;
-      show(lines);
+    }).catch(problem => {
+      const isOvertaken = problem.status === 410 && problem.exit_status === INCOMPLETE; // by a scavenge; run() connects again
+      if (!isOvertaken) throw problem;
     });
   }
   function toggle() {
@@ -115,14 +119,52 @@ function liveControls(query, lifetime, show, failed) {
   return [status, button];
 }
 
+// A follower sees only the log. If the selection has archived events, this reads its newest events from position `low` on.
+// It calls show() with those found so far and whether that is all, and puts the control of its task into `place`.
+function readWithArchives(selection, low, place, lifetime, show, failed) {
+  let scan;
+  async function load(signal, progress) {
+    const extent = !scan && await locate(selection, signal);
+    if (extent) scan = new Scan(extent.query, Math.max(low, extent.first.position), extent.last.position, {limit: ROWS, reverse: true});
+    await scan?.read(signal, fraction => {
+      progress(fraction);
+      show(scan.lines, false);
+    });
+    show(scan?.lines ?? [], true);
+  }
+  run(lifetime, async signal => {
+    if (await needsArchives(selection.scope, signal) === false) show([], true);
+    else fill(place, task(lifetime, 'Reading archives', load, {failed}));
+  }, {failed});
+}
+
 function showNewest({selection, rows, summary, showLinks}, lifetime) {
-  let loaded = false;
-  return liveControls({...selection.scope, ...selection.tests}, lifetime, lines => {
-    rows.showLines(lines.toReversed(), {areFresh: loaded});
-    showLinks({to: lines.length === ROWS && positionOf(lines[0]) - 1});
-    summary.update(lines.length === 0 ? [] : undefined);
+  const place = el('span');
+  let loaded = false, followed, read, isWhole, reading;
+  function draw(areFresh) {
+    const byPosition = new Map([...read, ...followed].map(line => [positionOf(line), line]));
+    const lines = [...byPosition].sort(([a], [b]) => b - a).slice(0, ROWS).map(([, line]) => line);
+    if (lines.length === 0 && !isWhole) return rows.show([], 'Nothing found so far.');
+    rows.showLines(lines, {areFresh});
+    showLinks({to: isWhole && lines.length === ROWS && positionOf(lines.at(-1)) - 1});
+    if (isWhole) summary.update(lines.length === 0 ? [] : undefined);
+  }
+  function begin() {
+    reading?.abort();
+    [read, isWhole, reading] = [[], false, new AbortController()];
+    fill(place);
+    const low = followed.length === ROWS ? positionOf(followed[0]) : 0;
+    readWithArchives(selection, low, place, AbortSignal.any([lifetime, reading.signal]), (...found) => {
+      [read, isWhole] = found;
+      draw(false);
+    }, (_, retries) => retries || rows.showFailure());
+  }
+  return [...liveControls({...selection.scope, ...selection.tests}, lifetime, (lines, hasBegun) => {
+    followed = lines;
+    if (hasBegun) begin();
+    draw(loaded);
     loaded = true;
-  }, () => loaded || rows.showFailure());
+  }, () => loaded || rows.showFailure()), place];
 }
 
 // ---- a page of events ----
@@ -183,7 +225,7 @@ function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
 // ---- the views ----
 
 function whenEmpty(parameters) {
-  if (Object.keys(parameters).some(name => !['name', 'archives', 'columns', 'by'].includes(name) && parameters[name])) return ['No events match.'];
+  if (Object.keys(parameters).some(name => !['name', 'columns', 'by'].includes(name) && parameters[name])) return ['No events match.'];
   if (parameters.name) return ['This stream has no events.'];
   return ['No events yet. Append one, and it appears here:', el('code', 'esdb-append -S STORE --type Greeted --no-data hello')];
 }
@@ -230,7 +272,7 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
     changed();
   });
   const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
-  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'log-time', 'archives'].some(name => parameters[name]);
+  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'log-time'].some(name => parameters[name]);
   const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
 
   // `from` and `to` are where the next newer and older pages begin, or false.
@@ -258,7 +300,10 @@ export function streamView(parameters, lifetime) {
   run(lifetime, async signal => {
     if (!stale) return;
     const [line] = await getLines('streams', streams, signal), s = line && JSON.parse(line);
-    fill(summary, s && `${count(s.count, 'event')}${parameters.archives ? ' without the archives' : ''}, version ${s.last_version}`);
+    const isArchived = s?.first_version > 0 && await needsArchives(streams, signal);
+    const events = s && (!isArchived ? count(s.count, 'event') : s.count > 0 ? `${count(s.count, 'event')} in the log, others archived`
+      : 'events archived');
+    fill(summary, s && `${events}, version ${s.last_version}`);
     stale = false;
   }, {again: true});
   return list('stream', parameters, lifetime, heading(parameters.name ?? '', summary), () => { stale = true; });

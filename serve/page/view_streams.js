@@ -7,7 +7,17 @@ const TYPING_MS = 200;
 
 function streamRow(line) {
   const s = JSON.parse(line);
-  return el('tr', el('td', streamLink(s.stream_id)), el('td.number', number(s.count)), el('td.number.quiet', s.last_version));
+  const events = !s.archived ? number(s.count) : s.count > 0 ? `${number(s.count)} + archived` : 'archived';
+  return el('tr', el('td', streamLink(s.stream_id)), el('td.number.wordy', events), el('td.number.quiet', s.last_version));
+}
+
+// The server counts only the events in the log. This adds the member `archived` to the lines of streams that have more.
+// `lines` are the first of those that the search finds, so their archived streams are among the first too.
+async function markArchived(lines, {stream, keep}, signal) {
+  const streams = lines.map(line => JSON.parse(line)), limit = streams.filter(s => s.first_version > 0).length;
+  const found = limit > 0 ? await getLines('streams', {stream, archived: true}, signal, {limit, keep}) : [];
+  const archived = new Set(found.map(line => JSON.parse(line).stream_id));
+  return streams.map(s => JSON.stringify({...s, archived: archived.has(s.stream_id)}));
 }
 
 // A text with * or ? is a pattern; any other is a part of the name. Within the patterns of a token, the page has to search itself.
@@ -20,7 +30,7 @@ function searchFor(text) {
 }
 
 export function streamsView({search = ''}, lifetime) {
-  const rows = table(['Stream', 'Events.number', 'Version.number'], streamRow), total = el('span.quiet', {role: 'status'});
+  const rows = table(['Stream', 'Events.number.wordy', 'Version.number'], streamRow), total = el('span.quiet', {role: 'status'});
   const more = el('button', {hidden: true, onclick: () => load(limit + ROWS)}, 'Show more');
   const input = el('input', {type: 'search', value: search, placeholder: 'Part of a name, or a pattern such as order-*',
     ariaLabel: 'Search streams', spellcheck: false, autocomplete: 'off', oninput});
@@ -33,8 +43,9 @@ export function streamsView({search = ''}, lifetime) {
     loading = new AbortController();
     run(AbortSignal.any([lifetime, loading.signal]), async signal => {
       const lines = await getLines('streams', {stream}, signal, {limit: limit + 1, keep});
+      const shown = await markArchived(lines.slice(0, limit), {stream, keep}, signal);
       more.hidden = lines.length <= limit;
-      rows.show(lines.slice(0, limit),
+      rows.show(shown,
         input.value ? 'No stream matches. The search is case-sensitive.' : 'No streams yet. A stream begins with its first event.');
       fill(total, more.hidden ? count(lines.length, 'stream') : `the first ${number(limit)}`);
       if (!more.hidden && !keep)

@@ -11,7 +11,7 @@ const TYPE_ADVICE = /(?<=; to select by type, )use type=.*$/; // see cmd/select/
 const FAILURE_ADVICE = /add no-warn=([a-z,-]+)$/; // see libcore/base/warning.c
 const INVALID_INPUT = 8, INCOMPLETE = 9; // exit statuses
 
-let list, rows, addressWith, hasArchives;
+let list, rows, addressWith;
 
 // Returns an empty list, which replaces that of the previous view.
 export function newWarningList() {
@@ -33,14 +33,12 @@ function inWordsOfPage(text) {
 // A selection is read in parts, which repeat a message with other numbers and examples. The first one stays, until one is
 // about the whole.
 export function showMessage(line, {isOfWhole = false, accepting} = {}) {
-  const label = line.match(LABEL)?.[1], isRemoval = REMOVED.test(line);
+  const label = line.match(LABEL)?.[1];
   const key = [REMOVED, LOG_TIME_ADVICE].find(kind => kind.test(line)) ?? line.replace(/\b\d+( events?)?|"[^"]*"/g, '');
   if (!label || rows.has(key) && !isOfWhole) return;
   if (!rows.has(key)) rows.set(key, list.appendChild(el('p.card')));
   fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '),
     inWordsOfPage(line.replace(LABEL, '').replace(REMOVED, '. ')),
-    isRemoval && /with-archive(?!=WHERE)/.test(line) && addressWith && !hasArchives &&
-      el('a', {href: addressWith({archives: true})}, 'Include archives'),
     accepting && [' ', el('a', {href: accepting}, 'Show the events even so')]);
 }
 
@@ -51,7 +49,7 @@ reports.addEventListener('messages', ({detail: {text, parameters}}) => {
 // Makes a request only for its messages. A refusal is returned and not thrown, because the list of events reports its own.
 async function ask(query, signal) {
   try {
-    await getLines('events', query, signal);
+    await getLines('events', query, signal, {limit: 1});
     return undefined;
   } catch (problem) {
     if (problem.status >= 400 && problem.status < 500) return problem;
@@ -60,7 +58,14 @@ async function ask(query, signal) {
 }
 
 // The time is given as `from`, since the server takes an early `since` for a slip, and cannot know that the user wrote -7d.
-const askingForHints = ({since, ...query}) => ({...query, [query['log-time'] ? 'since' : 'from']: since, hints: true});
+const withStart = ({since, ...query}) => ({...query, [query['log-time'] ? 'since' : 'from']: since});
+const askingForHints = query => ({...withStart(query), hints: true});
+
+// A range that has a start is meant to be whole. If it reaches destroyed events, the server refuses it before it sends any.
+function checkStart(scope, {type, 'log-time': logTime, since = scope.since, until = scope.until}, lifetime) {
+  const query = withStart({...scope, type, 'log-time': logTime, since, until, fields: 'position', 'no-warn': null});
+  if (Date.parse(since) > 0) run(lifetime, signal => ask(query, signal));
+}
 
 // Shows the failures for which the server has refused an answer, with a link that accepts them.
 function offerToAccept(problem, scope) {
@@ -77,8 +82,9 @@ function offerToAccept(problem, scope) {
 // Returns the control of that task, if there is one.
 export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifetime) {
   const query = {...scope, ...tests, select: unguardedSelect || tests.select};
-  [addressWith, hasArchives] = [addressOf, Boolean(scope['with-archive'])];
+  addressWith = addressOf;
   run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'hour', 'no-warn': null}, signal));
+  checkStart(scope, tests, lifetime);
   return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
     const problem = await ask({...query, count: true}, signal);
     const mayHideFailure = problem?.exit_status === INVALID_INPUT && /^warning: /m.test(problem.message);

@@ -1,7 +1,7 @@
 // The page of esdb-httpd, as a user sees it. See run.
 import assert from 'node:assert/strict';
 import {once} from 'node:events';
-import {mkdirSync, writeFileSync} from 'node:fs';
+import {mkdirSync, renameSync, writeFileSync} from 'node:fs';
 import {createServer, get} from 'node:http';
 import {test} from 'node:test';
 import {TIME_ZONE, append, eventually, newStore, open, serve, start, tool} from './page_setup.mjs';
@@ -584,19 +584,15 @@ test('an empty list and an empty column say why, and reveal only what the token 
   }
 });
 
-test('archives are read only on request, and then for the list, the counts, an event and the download', async t => {
+test('archives are read for the list, the counts, an event and the download, unless the user leaves them out', async t => {
   const store = newStore('logs', Array.from({length: 21000}, (_, i) =>
     event('log-web', 'Line', {data: `"GET /item" request=R${i} done`, epoch_us: 17e14 + Math.floor(i / 10000) * 1000})), '--preserve');
   scavenge(store, 'log-web', '20900', '--archive');
-  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/event?position=7');
-  await page.shows('.empty', /deleted or archived\. Include archives/);
-  await page.goto(eventsAt(url, {search: 'R7 done'}));
-  await page.shows(`${WARNINGS}, .empty`, /^Warning: log-web: retention has removed.*Include archives\nNo events match/);
-  await page.shoot('archived');
-  assert.deepEqual(page.urls.filter(u => u.includes('with-archive')), []);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/streams');
+  await page.shows(column(2), ['100 + archived']);
 
-  await page.route(/with-archive.*from=0&/, () => {});
-  await page.activate('.warnings a');
+  await page.route(/from=0&to=/, () => {});
+  await page.goto(eventsAt(url, {search: 'R7 done'}));
   await eventually(() => page.$eval('.heading progress', bar => bar.value > .9), true);
   await page.keyboard.press('s');
   await page.shows('.task button', ['Continue']);
@@ -608,17 +604,64 @@ test('archives are read only on request, and then for the list, the counts, an e
   await page.shows('pre.card', ['"GET /item" request=R7 done']);
   await page.activate('#next-in-stream');
   await page.shows('pre.card', ['"GET /item" request=R8 done']);
-  await page.shows('section', /no longer in the log/);
+  await page.shows('section', /Some events are archived/);
   await page.shoot('archived-event');
 
   await page.goto(url + '#/events');
-  await page.shows('.total', ['100 events']);
-  await page.activate('[name=archives]');
   await page.shows(`${WARNINGS}, .total`, ['21,000 events']);
   await page.shoot('with-archives');
-  scavenge(store, 'log-web', '20950');
+  renameSync('logs/archive', 'away');
   await page.reload();
+  await page.shows('#problem:not([hidden])', /archived/);
+  await page.shoot('archive-away');
+  await page.activate('[name=no-archive]');
+  await page.shows(`#problem:not([hidden]), ${WARNINGS}, .total`, ['100 events']);
+  renameSync('away', 'logs/archive');
+  await page.goto(url + '#/event?position=7&in=no-archive%3Dtrue');
+  await page.shows('.empty', /deleted or archived\. Include archives/);
+  await page.activate('.empty a');
+  await page.shows('pre.card', ['"GET /item" request=R7 done']);
+
+  scavenge(store, 'log-web', '20950');
+  await page.goto(url + '#/events');
+  await page.reload();
+  await page.shows(`${WARNINGS}, .total`, ['20,950 events']);
+  await page.goto(eventsAt(url, {since: '2023-01-01'}));
   await page.shows(`${WARNINGS}, .total`, /^Warning: log-web: .*\n20,950 events$/);
+});
+
+test('a view that stays open during a scavenge keeps the archived events, and streams and effects are said to be archived', async t => {
+  const store = newStore('scavenged', [caused('order-1', 'Placed', 'e1'), caused('mail', 'Sent', 'e2', 'e1'), caused('mail', 'Sent', 'e3')]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/event?position=0');
+  await page.shows('.links .type', ['Placed', 'Sent']);
+  await page.goto(url + '#/events');
+  await page.shows(`.total, ${POSITIONS}`, ['3 events', '2', '1', '0']);
+  scavenge(store, 'mail', '2', '--archive');
+  append(store, [event('order-1', 'Paid')]);
+  const all = ['4 events', 'Paid', 'Sent', 'Sent', 'Placed'];
+  await page.shows(`${WARNINGS}, .total, ${TYPES}`, all);
+
+  await page.route(/limit=100&reverse/, () => {});
+  for (const key of ['p', 'p']) await page.keyboard.press(key);
+  await page.shows('.heading .task:not([hidden])', /^Reading archives…Stop$/);
+  await page.shoot('reading-archives');
+  await page.keyboard.press('s');
+  await page.shows('.heading .task button', ['Continue']);
+  await page.unrouteAll();
+  await page.keyboard.press('s');
+  await page.shows(`${WARNINGS}, .task:not([hidden]), .total, ${TYPES}`, all);
+  assert.equal((await page.download('.download button', 1)).trim().split('\n').length, 4);
+
+  await page.keyboard.press('2');
+  await page.shows(`${column(1)}, ${column(2)}`, ['mail', 'archived', 'order-1', '2']);
+  await page.shoot('archived-streams');
+  await page.activate('tbody a');
+  await page.shows('.heading', /events archived, version 1/);
+  await page.shows(`.total, ${POSITIONS}`, ['2 events', '2', '1']);
+  await page.goto(url + '#/event?position=0');
+  await page.shows('section p.quiet', /^Some events are archived[^\n]*$/);
+  await page.activate('section p.quiet a');
+  await page.shows(POSITIONS, ['1']);
 });
 
 test('lines appear as text, and what a row shows finds its event', async t => {
