@@ -140,9 +140,9 @@ def _check_decision(handle: Handle, q: Any) -> None:
         c.archive_close(archives)
 
 
-def _provide_archives(fold: c_void_p, handle: Handle, query: Selection, where: bytes | None, opened: c_void_p) -> None:
+def _provide_archives(fold: c_void_p, handle: Handle, query: Selection, q: Any, where: bytes | None, opened: c_void_p) -> None:
     """Without a location, the fold opens the archives by itself if it needs them. Otherwise the caller closes `opened`."""
-    then = encode_query(query, handle.db)
+    then = c.Query.from_buffer_copy(q)
     leave_out_later_archives(as_query(query), then)
     if where is None:
         c.fold_search_archives(fold, then.until_us)
@@ -581,7 +581,7 @@ class Store:
             q = encode_query(query, handle.db)
             try:
                 call(c.fold_open, options, fold)
-                _provide_archives(fold, handle, query, _location(archive), archives)
+                _provide_archives(fold, handle, query, q, _location(archive), archives)
                 call(c.fold_read, fold, handle.db, q)
                 if q.limit > 0 and (missing := ask(c.fold_past_is_whole, fold, handle.db, q)):
                     raise Incomplete(f"as_of: {missing}")
