@@ -69,9 +69,6 @@ static int check_removal(struct search *s, const struct es_removal *r, struct es
     int rc = es_tombstones_of(s->db, r->stream, s->range.as_of + 1, &now, err);
     if (rc < 0 || now.closed || r->last_version < now.deleted_before) /* they would not count anyway */
         return rc;
-    const bool is_own = r->own_from <= r->first_version && r->own_before > r->last_version;
-    if (r->archived)
-        s->check->found = is_own ? ES_ARCHIVED_IN_STORE : ES_ARCHIVED_ELSEWHERE;
     return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream, "retention has removed events in the selected range, %s",
                           effect_on_result(&s->range, r->stream));
 }
@@ -154,8 +151,6 @@ static int check_truncation(struct search *s, const struct esdb_event *e, struct
         return rc;
     if (s->check->only_archived && before <= now.archived_from)
         return 0;
-    if (s->check->only_archived)
-        s->check->found = ES_ARCHIVED_ELSEWHERE;
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
                           effect_on_result(&s->range, stream));
 }
@@ -325,7 +320,6 @@ static int check_unread(esdb *db, const struct esdb_query *q, struct esdb_error 
 int es_range_check(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* the read itself warns of its query */
     int rc;
-    check->found = ES_NOT_ARCHIVED;
     if (check->reason == ESDB_LACK_REMOVED)
         rc = check_removed(db, q, check, err);
     else if (check->reason == ESDB_LACK_UNREAD)

@@ -20,7 +20,6 @@ struct es_range_check {
     bool is_for_append;    /* a writer has the index of names, which can spare it the removals of other streams */
     bool only_archived;    /* to learn whether reading archives would add events */
     bool only_truncations; /* a cursor that continues at a bookmark has reported the rest */
-    enum { ES_NOT_ARCHIVED, ES_ARCHIVED_IN_STORE, ES_ARCHIVED_ELSEWHERE } found; /* a result: where the events are */
 
     /* If this is set, only those archived events count whose archives were deleted. Archives are above this layer, so it is asked
      * about each removal. It returns 1 if the range needs such events, 0, or an error. */

@@ -100,13 +100,3 @@ void es_locations_release(struct es_locations *list) {
     es_buffer_release(&list->all);
     es_pool_release(&list->texts);
 }
-
-bool es_locations_need_naming(esdb *db) {
-    struct es_locations list;
-    bool has_command = false;
-    (void)es_locations_load(db, NULL, &list, NULL);
-    for (ES_EACH(es_location, l, list.all))
-        has_command |= l->kind == ES_LOCATION_COMMAND;
-    es_locations_release(&list);
-    return has_command;
-}

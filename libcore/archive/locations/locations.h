@@ -40,7 +40,4 @@ struct es_locations {
 int es_locations_load(esdb *db, const char *configured, struct es_locations *out, struct esdb_error *err);
 void es_locations_release(struct es_locations *list);
 
-/* Returns whether the store has archives in a location that a reader has to name. */
-bool es_locations_need_naming(esdb *db);
-
 #endif
