@@ -129,7 +129,7 @@ def test_a_rebuild_searches_the_directories_of_archive_policies_too(store, tmp_p
         tool(store, f'esdb-stream set --max-count 1 --archive={tmp_path / stream} {stream}')
         store.append(stream, NewEvent('Scanned'))
     tool(store, 'esdb-scavenge -q')
-    assert [event.stream_id for event in store.read(ORDERS)] == ['order-3']
+    assert [event.stream_id for event in store.read(ORDERS, archive=False)] == ['order-3']
     first, bookmark = run(store, None, most=2)
     assert first + run(store, bookmark)[0] == ALL
     (tmp_path / 'order-2').rename(tmp_path / 'away')

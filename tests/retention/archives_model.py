@@ -294,14 +294,14 @@ class World:
             self.call('esdb-archive', 'delete', *[f'--archive={self.work / self.cold}'] * is_outside, oldest['key'])
             self.destroy(stream, self.model.events[stream][oldest['from']:oldest['to'] + 1])
 
-    def erase_everywhere(self, event, statuses=(0,)):
+    def scavenge_everywhere(self, *options, statuses=(0,)):
         cold = self.work / self.cold
-        self.call('esdb-scavenge', '--erase', event, *[f'--archive={cold}'] * cold.exists(), statuses=statuses)
+        self.call('esdb-scavenge', *options, *[f'--archive={cold}'] * cold.exists(), statuses=statuses)
 
     def erase(self):
         if event := self.choose_event():
             self.call('esdb-scavenge', '--erase', event, store='twin')
-            self.erase_everywhere(event)
+            self.scavenge_everywhere('--erase', event)
             self.model.forbidden.add(event)
 
     def delete(self):
@@ -315,6 +315,7 @@ class World:
         self.model.lossy.discard(stream)
         if is_permanent:
             self.model.closed.add(stream)
+            self.scavenge_everywhere()
 
     @contextlib.contextmanager
     def archives_away(self):
@@ -338,10 +339,10 @@ class World:
             return
         self.call('esdb-scavenge', '--erase', event, store='twin')
         with self.archives_away():
-            self.call('esdb-scavenge', '--erase', event, statuses=(0, INCOMPLETE))
+            self.call('esdb-scavenge', '--erase', event, statuses=(0, NOT_FOUND, INCOMPLETE))
         self.model.forbidden.add(event)
         self.ask(5, kinds=['read'], are_archives_at_hand=False)
-        self.erase_everywhere(event, statuses=(0, NOT_FOUND))
+        self.scavenge_everywhere('--erase', event, statuses=(0, NOT_FOUND))
 
     def back_up(self):
         for store in 'twin', 'store':
