@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "cmd/common/cmd.h"
 #include "cmd/options/arguments.h"
+#include "cmd/process/process.h"
 #include "cmd/process/served.h"
 #include "cmd/select/evidence.h"
 #include "cmd/select/query_options.h"

@@ -3,10 +3,10 @@
 #define ES_FILTER_H
 
 #include "libcore/base/error.h"
+#include "libcore/base/event_doubt.h"
 #include "libcore/base/pattern.h"
 #include "libcore/base/pool.h"
 #include "libcore/esdb.h"
-#include "libcore/filter/event_doubt.h"
 #include "libcore/filter/logged_time.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/parse.h"

@@ -1,6 +1,6 @@
 /* log_time.c: see log_time.h. */
 #include "libcore/filter/log_time.h"
-#include "libcore/filter/event_doubt.h"
+#include "libcore/base/event_doubt.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,16 +3,17 @@
 
 #include <string.h>
 
+#include "format/text/compare.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
 #include "libcore/ops/own_time.h"
 #include "libcore/ops/reader_checks.h"
-#include "libcore/options/value.h"
+#include "libcore/os/clock.h"
 
 /* Neither -7d nor a Unix time, which a program has computed, is a slip in a young store. */
 static bool read_date(const char *text, uint64_t *epoch_us) {
     return text && strspn(text, "0123456789") == strlen("2025") && text[4] == '-' &&
-           es_parse_time(text, epoch_us, NULL) == 0;
+           esdb_time_parse(fmt_text(text), es_clock_us(), epoch_us, NULL) == 0;
 }
 
 static struct esdb_query of_streams(const struct esdb_query *q, bool is_all) {

@@ -7,7 +7,7 @@
 #include "format/text/compare.h"
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
-#include "libcore/filter/event_doubt.h"
+#include "libcore/base/event_doubt.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_search.h"
 #include "libcore/filter/libjq/jq_wire.h"

@@ -1,7 +1,7 @@
-/* event_doubt.h: a follower has no end at which a failure (base/warning.h) could count, and one odd event must not stop it. So a
+/* event_doubt.h: a follower has no end at which a failure (warning.h) could count, and one odd event must not stop it. So a
  * failure that one event causes is treated as an error of the expression on that event. A strict follower stops instead. */
-#ifndef ES_FILTER_EVENT_DOUBT_H
-#define ES_FILTER_EVENT_DOUBT_H
+#ifndef ES_BASE_EVENT_DOUBT_H
+#define ES_BASE_EVENT_DOUBT_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* event_doubt.c: see event_doubt.h. */
-#include "libcore/filter/event_doubt.h"
+#include "libcore/base/event_doubt.h"
 
 #include <stdio.h>
 #include <string.h>
