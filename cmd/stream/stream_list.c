@@ -5,7 +5,6 @@
 #include "cmd/stream/stream_actions.h"
 #include "libcore/base/error.h"
 #include "libcore/ops/stream_count.h"
-#include "libcore/store/range_check.h"
 
 struct source {
     esdb_stream_list *list;
@@ -42,15 +41,14 @@ static void put_stream(struct cmd_out *out, const struct esdb_stream_info *s, bo
 
 /* Returns 1 if the streams that the pattern selects have archived events, 0, or an error. An absent pattern selects all. */
 static int has_archives(esdb *db, struct esdb_text pattern, unsigned flags, struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
     struct esdb_error why = {0};
     struct esdb_query q;
     esdb_query_init(&q);
     q.flags = pattern.at ? flags : ESDB_ALL | (flags & ESDB_WITH_SYSTEM);
     q.streams = &pattern;
     q.stream_count = pattern.at ? 1 : 0;
-    const int rc = es_range_check(db, &q, &check, &why);
-    return rc == ESDB_EINCOMPLETE ? 1 : es_pass_on(err, rc, &why);
+    const int rc = esdb_range_lacks(db, &q, ESDB_LACK_ARCHIVED, &why);
+    return rc < 0 ? es_pass_on(err, rc, &why) : rc;
 }
 
 static int advance(esdb *db, struct source *s, const struct cmd_stream_request *r, struct esdb_error *err) {
