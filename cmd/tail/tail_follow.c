@@ -324,20 +324,6 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
     return 0;
 }
 
-/* Later runs would continue after the archived events for good. Returns an exit status. */
-static int check_new_cursor_file(esdb *db, const struct esdb_query *q) {
-    struct esdb_error err = {0};
-    const int rc = q->flags & ESDB_NO_ARCHIVE ? 0 : esdb_range_lacks(db, q, ESDB_LACK_ARCHIVED, &err);
-
-    if (rc != 1)
-        return cmd_report(rc, &err);
-    cmd_message(
-        "%s: has archived events, which a new cursor file would pass over; begin after them or, if only the log "
-        "counts, add --no-archive",
-        err.stream_id);
-    return ES_EXIT_INCOMPLETE;
-}
-
 static bool has_found_nothing(const esdb_cursor *cursor) {
     struct esdb_explain x;
 
@@ -350,7 +336,7 @@ static struct es_follower_start start_of(const struct tail *t) {
                                       .epoch_us = t->from.epoch_us,
                                       .position = t->from.position,
                                       .is_named = t->from.is_position || t->from.epoch_us > 0 || t->q.since_us > 0,
-                                      .is_bounded = t->until_end,
+                                      .is_bounded = t->until_end || t->cursor_file,
                                       .wants_only_log = cmd_has("no-archive")};
 }
 
@@ -365,8 +351,6 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         return status;
     if ((rc = find_range(t, db, &missing, &err)) != 0)
         return cmd_report(rc, &err);
-    if (t->cursor_file && !t->has_cursor && (status = check_new_cursor_file(db, &t->q)) != 0)
-        return status;
     cmd_warn_of_unix_time(db, "from");
     if (!t->has_cursor && (rc = es_check_follower_start(db, &asked, start_of(t), &err)) != 0)
         return cmd_report(rc, &err);

@@ -32,7 +32,7 @@ struct es_follower_start {
     uint64_t epoch_us; /* 0: at the position */
     uint64_t position; /* may be ESDB_FROM_END */
     bool is_named;     /* the user has written a position, a time or versions, and not only "start" */
-    bool is_bounded;   /* it stops at the end of the log, so its last events are an answer, and not just context */
+    bool is_bounded;   /* it stops at the end of the log or saves its place, so its last events are not just context */
     bool wants_only_log;
 };
 

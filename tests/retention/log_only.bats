@@ -183,6 +183,7 @@ sql() {
 
 @test "a new cursor file does not begin before archived events" {
     run -9 esdb-tail account --from start --once --cursor-file cursor
+    run -9 esdb-tail account -n 4 --limit 1 --cursor-file cursor
     [ ! -e cursor ]
     esdb-tail account -n 2 --once --cursor-file last
     [ "$(esdb-tail account --from start --once --cursor-file cursor --no-archive | wc -l)" = 3 ]
