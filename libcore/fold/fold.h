@@ -131,12 +131,13 @@ struct esdb_fold {
     esdb_schemas *schemas; /* of a fold that upcasts and can have snapshots, else NULL; owned */
     char zone[32];         /* the part of its signature that names the time zone; empty: its states depend on none */
     bool is_projection;
-    bool accepts_losses;  /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
-    bool knows_removals;  /* a projection makes sure by itself that it lacks no removed events */
-    bool has_advised;     /* a refusal has named the way on */
-    bool advises_options; /* its messages name options of esdb-fold */
-    uint64_t warned;      /* the set of warnings that it has given */
-    bool keeps_state;     /* this and the next two: see keep_state.h */
+    bool accepts_losses;   /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
+    bool knows_removals;   /* a projection makes sure by itself that it lacks no removed events */
+    bool may_filter_types; /* the query of a projection does */
+    bool has_advised;      /* a refusal has named the way on */
+    bool advises_options;  /* its messages name options of esdb-fold */
+    uint64_t warned;       /* the set of warnings that it has given */
+    bool keeps_state;      /* this and the next two: see keep_state.h */
     struct esdb_text former_kind;
     struct es_buffer offered_kinds;
     struct es_buffer states;
@@ -161,9 +162,10 @@ static inline bool es_fold_uses_snapshots(const esdb_fold *f) {
     return !(f->flags & (ESDB_FOLD_NO_SNAPSHOTS | ESDB_FOLD_ALL_EVENTS));
 }
 
-/* Returns whether the cursor of a projection fails if retention has overtaken it. */
+/* Returns whether the cursor of a projection fails if retention has overtaken it. A cursor ignores the types of removed
+ * events, so a projection that selects types asks es_range_check() instead. */
 static inline bool es_fold_cursor_reports_removals(const esdb_fold *f) {
-    return f->resumes && !f->archive.source && !f->accepts_losses;
+    return f->resumes && !f->archive.source && !f->accepts_losses && !f->may_filter_types;
 }
 
 /* The state of a stream, a new one when there is none. UINT32_MAX: no memory. */

@@ -387,6 +387,7 @@ static int fold_events(struct named *n, struct esdb_error *err) {
     esdb_fold *f = n->fold;
     rest.from_position = n->made.position;
     f->resumes = n->is_kept;
+    f->may_filter_types = rest.type_count > 0 || rest.match.len > 0;
     int rc = f->resumes ? find_start(n, &rest.from_position, err) : 0;
     if (rc < 0)
         return rc;

@@ -108,6 +108,24 @@ each_fold() {
     refuses 'must be rebuilt .*, but older events of b' --sum .data.n --name all
 }
 
+@test "a projection is overtaken only by removals of the types that it selects" {
+    gives 15 --all -t T --sum .data.n --name typed
+    for stream in archived expired; do seq 3 | esdb-append -q --lines -t Line $stream; done
+    archive --ignore-subscriptions archived
+    expire --ignore-subscriptions expired
+    put c 16 32
+    archive --ignore-subscriptions c
+    refuses 'c: retention has removed' --sum .data.n --name typed --no-archive
+    gives 63 --sum .data.n --name typed
+    seq 3 | esdb-append -q --lines -t Line archived
+    archive --ignore-subscriptions archived
+    mv cold away
+    gives 63 --sum .data.n --name typed
+    put d 1 2
+    expire --ignore-subscriptions d
+    refuses 'd: retention has removed.*--no-snapshot' --sum .data.n --name typed
+}
+
 @test "the doctor lists a projection that 1.5 began without its first events, until it is rebuilt or accepted" {
     needs_release 1.5.0
     archive a
