@@ -64,11 +64,12 @@ function linkRow(e, depth, isCurrent) {
 async function causesAndEffects(e, signal) {
   if (/^\.\.?$/.test(e.event_id)) return [el('p.quiet', 'A browser cannot put this id in a path; use esdb-trace.')];
   const notes = new Set(), isOther = other => other.position !== e.position;
-  const causes = (await trace('chain', e.event_id, {reverse: true, limit: CAUSES_MAX + 2}, signal, notes)).filter(isOther);
-  const effects = (await trace('effects', e.event_id, {all: true, limit: EFFECTS_MAX + 1}, signal, notes)).filter(isOther);
+  const isArchived = await needsArchives({stream: readableStreams()}, signal), inLog = {'no-archive': isArchived || null};
+  const causes = (await trace('chain', e.event_id, {...inLog, reverse: true, limit: CAUSES_MAX + 2}, signal, notes)).filter(isOther);
+  const effects = (await trace('effects', e.event_id, {...inLog, all: true, limit: EFFECTS_MAX + 1}, signal, notes)).filter(isOther);
   if (causes.splice(CAUSES_MAX).length > 0) notes.add(`Only the nearest ${CAUSES_MAX} causes are shown.`);
   if (effects.splice(EFFECTS_MAX).length > 0) notes.add(`Only the first ${EFFECTS_MAX} effects are shown.`);
-  if (await needsArchives({stream: readableStreams()}, signal))
+  if (isArchived)
     notes.add(['Some events are archived, and causes and effects among them are not shown. ',
       link('events', {where: `causation_id=${e.event_id}`}, 'Search everywhere for its direct effects')]);
   if (causes.length + effects.length + notes.size === 0) notes.add('This event has no cause and no effects.');
