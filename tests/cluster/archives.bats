@@ -46,7 +46,7 @@ only_on_stopped_c() {
     kill_node c
     rm -r a/archive b/archive
     start_node b
-    wait_for 30 esdb-read -S b --consistent s --count
+    wait_for 30 esdb-read -S b --consistent s --count --no-archive
 }
 
 @test "a node that dies right after its scavenge loses no archive, and one that was down gets it and every erasure" {
@@ -93,7 +93,7 @@ only_on_stopped_c() {
     assert_output --partial 'not examined: c does not answer'
 
     start_node c
-    wait_for 30 esdb-read -S c --consistent s --count
+    wait_for 30 esdb-read -S c --consistent s --count --no-archive
     wait_for 30 esdb-scavenge -S a -q --erase e3
     for n in a b c; do wait_for 30 holds $n '0 1 2 4 5 6 7 8'; done
 
@@ -122,7 +122,7 @@ only_on_stopped_c() {
     wait $scavenger || ended=$?
     assert_equal $ended 6
     grep -q 'no events were removed, because no majority of the voters has their archives: b: cannot copy' said
-    assert_equal "$(esdb-read -S a s --count)" 2
+    assert_equal "$(esdb-read -S a s --count --no-archive)" 2
     has_roles a 'a=voter b=voter'
 
     rm b/archive/s
@@ -289,7 +289,7 @@ only_on_stopped_c() {
     strace -D -qq -f -o listings -P "$(pwd -P)/c/archive" -e trace=getdents64 -e inject=getdents64:delay_enter=1s \
         esdb-raftd -c c.yaml 2>>c.log 3>&- 4>&- &
     node_pid['c']=$!
-    wait_for 30 esdb-read -S c --consistent s --count
+    wait_for 30 esdb-read -S c --consistent s --count --no-archive
     run -4 esdb-archive -S c delete --lost $key
     assert_output --partial 'this node has yet to copy'
 }
@@ -298,7 +298,7 @@ only_on_stopped_c() {
     strace -o /dev/null true || skip 'needs strace'
     cluster_start a b
     archived a
-    wait_for 30 esdb-read -S b --consistent s --count
+    wait_for 30 esdb-read -S b --consistent s --count --no-archive
     kill_node a
     kill_node b
     rm "a/archive/$key" "b/archive/$key"
@@ -306,7 +306,7 @@ only_on_stopped_c() {
     strace -D -qq -f -o listings -P "$(pwd -P)/b/archive" -e trace=getdents64 -e inject=getdents64:delay_enter=3s \
         esdb-raftd -c b.yaml 2>>b.log 3>&- 4>&- &
     node_pid['b']=$!
-    wait_for 60 esdb-read -S a --consistent s --count
+    wait_for 60 esdb-read -S a --consistent s --count --no-archive
     ESDB_TIMEOUT=1h run esdb-doctor a
     assert_output --partial 'not all other nodes have said what they have'
 }
@@ -381,7 +381,7 @@ only_on_stopped_c() {
 @test "archives expire in a shared location, and in one for each node" {
     cluster_start a b c
     archived a --archive=shared
-    esdb-read -S b --consistent s --count
+    esdb-read -S b --consistent s --count --no-archive
     esdb-archive -S b delete -q --archive shared --before 2200-01-01 s
     events 2 s | esdb-append -S a -q
     run -0 scavenge a --archive=shared

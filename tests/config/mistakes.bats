@@ -28,7 +28,7 @@ setup() {
     assert_equal "$status" 0
     assert_equal "$stderr" "esdb-scavenge: warning: $FILE: Is a directory; the file is ignored [ignored-option]
 esdb-scavenge: warning: archiving removed events in the store, in case that file asks for an archive [ignored-option]"
-    assert_equal "$(esdb-read s --count) $(esdb-read s --with-archive --count)" '1 3'
+    assert_equal "$(esdb-read s --no-archive --count) $(esdb-read s --count)" '1 3'
 }
 
 @test "esdb-httpd does not start while it cannot read a file that may make it read-only" {

@@ -104,7 +104,7 @@ refuses_all() {
     refusing esdb-backup -q --follow --once ./continuous
     refusing esdb-scavenge -q --keep 5 --no-require-snapshot --archive=disk a
     run ! refusing esdb-scavenge -q --keep 2 --no-require-snapshot --archive a
-    assert_equal "$(esdb-read a --count)" 5
+    assert_equal "$(esdb-read a --no-archive --count)" 5
 }
 
 @test "an empty btrfs subvolume is named as the obstacle" {

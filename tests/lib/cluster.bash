@@ -111,7 +111,7 @@ caught_up() {
     local n first='' now
     for n in "${!node_pid[@]}"; do
         [ -e "$n/store.yaml" ] || return 1
-        now=$(esdb-read -S "$n" --all --system | sha256sum)
+        now=$(esdb-read --no-archive -S "$n" --all --system | sha256sum)
         [ "${first:=$now}" = "$now" ] || return 1
     done
 }
