@@ -89,6 +89,17 @@ def test_bookmarks_lead_through_archives_and_on_into_the_log(store, limit):
     assert numbers(store.read(after=after)) == [8]
 
 
+def test_a_bookmark_leads_past_archived_events_that_are_not_selected(store):
+    with store.read(Query(types='U')) as reader:
+        assert numbers(reader) == []
+        after = reader.bookmark
+    store.append('b', NewEvent('U', 8))
+    store.append('a', NewEvent('T', 9))
+    remove(store, 'a', 5, '--archive')
+    assert numbers(store.read(Query(types='U'), after=after)) == [8]
+    assert numbers(store.read(after=after, limit=1)) == [8]
+
+
 def test_a_reader_of_the_log_reports_the_archived_events_after_a_bookmark(store):
     reader = store.read()
     next(reader)

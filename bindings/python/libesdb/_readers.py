@@ -476,6 +476,16 @@ def open_needed_archives(db: c_void_p, query: Any, where: bool | bytes, out: c_v
         open_archives(db, None, out)
 
 
+def _without_filters(query: Any) -> Any:
+    """A cursor that continues at a bookmark reports every removal from its streams and range, whatever it would have selected."""
+    whole = c.Query.from_buffer_copy(query)
+    whole.flags &= ~c.INVERT
+    whole.type_count = whole.id_count = 0
+    whole.match = c.Text()
+    whole.limit = c.UINT64_MAX
+    return whole
+
+
 class WholeReader(Reader):
     """A Reader that adds the archived events that it needs, and refuses a start that reaches destroyed events.
 
@@ -504,7 +514,7 @@ class WholeReader(Reader):
         rest.owner = self._query
         if self._after is not None:
             rest.from_position = max(rest.from_position, self._after.position)
-        open_needed_archives(self._db, rest, self._where, self._archive)
+        open_needed_archives(self._db, rest if self._after is None else _without_filters(rest), self._where, self._archive)
         if self._after is None:
             needs_all = self._query.has_start
         else:  # a cursor that continues at a bookmark reports removals itself
