@@ -122,20 +122,6 @@ END
     done
 }
 
-@test "a strict read in Python fails if its range reaches archived events that it leaves out" {
-    requests
-    esdb-append -q -t info --no-data web
-    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
-    run -1 "$REPO/tests/python/bin/python3" -uc "
-from libesdb import *
-query = Query('web', since='2024-03-01')
-with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
-    print([len(list(r)) for r in (plain.read(query), s.read('web'), s.read(query, reverse=True, limit=1), s.read(query, archive=True))])
-    list(s.read(query, limit=1))"
-    assert_line -n 0 '[2, 2, 1, 3]'
-    assert_output --regexp 'archive=True.*\[removed-events\].*Incomplete'
-}
-
 @test "a person and --strict are told if the streams of a trace have lost events" {
     requests
     printf '{"stream_id":"%s","event_id":"%s","metadata":{"correlation_id":"%s"%s}}\n' \

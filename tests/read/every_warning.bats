@@ -149,9 +149,9 @@ LONG_STATE='reduce=.%2B[$event]'
     tool_and_address esdb-read s --from 1
     small_answer /streams/s?from=1
     python_read from_position=1
-    small_answer '/streams/new?fail-if=[{"types":["Booked"]}]' --json '{"event_type":"T"}'
-    in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", types="Booked"))'
-    in_sql
+    small_answer '/streams/new?fail-if=[{"tags":["booked"]}]' --json '{"event_type":"T"}'
+    in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", tags=["booked"]))'
+    KIND=note in_sql
 }
 
 @test "lost-events: a salvage has left a gap" {
@@ -164,7 +164,7 @@ LONG_STATE='reduce=.%2B[$event]'
     tool_and_address esdb-read s --seen seen
     small_answer /streams/s?seen
     in_python 'store.load("s")'
-    in_sql
+    KIND=note in_sql
 }
 
 @test "skipped-events: an event would pass for the notice of an erasure" {

@@ -232,10 +232,11 @@ ledger() {
 
 # ---- advice ----
 
-@test "a fold with a filter cannot tell whether removed events would have passed it" {
+@test "a fold with a filter cannot tell whether removed events would have passed it, except by their types" {
     ledger
     esdb-append -q -t Sale -d n=7 sales
-    refuses 'may be incomplete.*--no-snapshot' esdb-fold --all -t Sale --sum .data.n
-    answers 7 esdb-fold --all -t Sale --sum .data.n --no-snapshot
+    refuses 'may be incomplete.*--no-snapshot' esdb-fold --all --select '.data.n == 7' --sum .data.n
+    answers 7 esdb-fold --all --select '.data.n == 7' --sum .data.n --no-snapshot
+    answers 7 esdb-fold --all -t Sale --sum .data.n
     answers 7 esdb-fold sales -t Sale --sum .data.n
 }

@@ -72,7 +72,8 @@ Removed events
 --------------
 read() and follow() include archived events, and open archives only if the query needs some. They raise Incomplete if an
 archive is away, unless archive=False limits them to the log. They also do if the query's `since`, `from_position` or
-`from_version` is above 0 and reaches destroyed events. So does seen(), whatever the range.
+`from_version` is above 0 and reaches destroyed events. So does seen(), whatever the range. `fail_if` reads no archives,
+so it raises Incomplete if a match may be archived or destroyed.
 
 A reader that continues after a bookmark raises Incomplete if retention has destroyed events that it had not read. An
 open reader also does if retention archives such events. load() leaves out erased events.
