@@ -534,12 +534,13 @@ test('the hint about an imported log sets Log time, which the list, the chart, r
   }
 
   await page.goto(eventsAt(url, {stream: 'json', since: '2024-04-02', before: '2024-04-08'}));
-  await page.shows(WARNINGS, [`Hint: the end of the range is before the first event was appended; for the time in the log itself, set Log time to .data."${key}"`]);
+  await page.shows(WARNINGS, ['Warning: the end of the range is before the first event was appended, and applies to the times of the appends; ' +
+    `for the time in the log itself, set Log time to .data."${key}" [append-time]`]);
   await page.activate('.warnings a');
   await page.shows(POSITIONS, ['9', '8']);
   assert.deepEqual(await page.texts('main img'), []);
   await page.enter('[name=log-time]', '.data.absent');
-  await page.shows(`${WARNINGS}, .empty`, /^Warning: Log time: left out .*\nNo events match\.$/);
+  await page.shows(`${WARNINGS}, .empty`, /^Warning: Log time: none of the events has a readable time.*\nThe events could not be read\.$/);
   await page.enter('[name=log-time]', 'absent');
   await page.shows('#problem', /^Log time: the path/);
   await page.shoot('bad-log-time');
