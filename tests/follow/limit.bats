@@ -78,7 +78,7 @@ takes_portions() {
     run -2 esdb-tail s --once --exec -- cat
     assert_output --partial '--from start'
     gets "$(seq 12 | xargs)" s --once --from start --exec -- cat
-    run -9 esdb-tail s --once --limit 2 --strict
+    run -0 script -qec 'esdb-tail s --once --limit 2' /dev/null </dev/null
     assert_output --partial '--limit counts from the first of the last ten events'
     run -2 esdb-tail s --name g --group --limit 1
 }

@@ -91,7 +91,7 @@ amounts() {
     says 8 "$advice" esdb-read german --mean 'data.Net Sum'
     says 8 "$advice" esdb-read german --sum '.data[]'
     says 8 "$advice" esdb-fold german --sum 'data.Net Sum'
-    says 0 "$advice" esdb-read german --top 1 --top-by 'data.Net Sum'
+    says 9 "$advice" esdb-read german --top 1 --top-by 'data.Net Sum'
     says 8 'esdb-append --decimal-mark .' esdb-read american --sum 'data.Net Sum'
     says 8 'or else' esdb-read unclear --sum 'data.Net Sum'
     run -8 esdb-read dates --sum 'data.Net Sum'

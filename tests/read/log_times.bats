@@ -328,7 +328,7 @@ dates_in_messages() {
 
 @test "with --log-time-only, all other lines inherit" {
     dates_in_messages
-    finds 0 app "${window[@]}" --log-time- '%F %T'
+    finds 0 app "${window[@]}" --log-time-format '%F %T'
     finds '0 1 2 3 4' app "${window[@]}" "${only[@]}"
     finds '1 2 3 4' app --log-time .data --log-time .epoch_us --since -1h "${only[@]}"
     finds 1 app --grep due --parse 'due <time>' --log-time .data.time --until 2021-01-01 "${only[@]}"
