@@ -22,6 +22,7 @@
 #include "libcore/store/range_check.h"
 
 #define WATCH_MS 1000
+#define SHORT_READ 100 /* so many events are read faster than the records of removals are searched */
 
 static bool lacks_program(esdb *db, struct esdb_text name) {
     struct esdb_link_info info;
@@ -174,13 +175,19 @@ static bool ends_after_tombstones(esdb *db, const struct esdb_query *q) {
     return is_settled(db, NULL, &newest, (struct es_read_purpose){.only_counts = true});
 }
 
-/* The newest event is the right one without the oldest. Only a range that lacks events pays for this second read. */
+/* The newest event is the right one without the oldest. Only a short read, or a range that lacks events, pays for a second read. */
 static int check_answer(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
                         struct es_range_check check, struct esdb_error *why) {
+    const bool asks_of_removals = check.reason == ESDB_LACK_REMOVED;
+    const bool is_short = q->limit <= SHORT_READ && !esdb_query_has_filter(q);
     struct esdb_query covered = *q;
+
+    if (asks_of_removals && is_short && ends_after_tombstones(db, q))
+        return 0;
+
     const int rc = check_range(db, q, archive, &check, why);
 
-    if (rc == 0 || (check.reason == ESDB_LACK_REMOVED && ends_after_tombstones(db, q)) ||
+    if (rc == 0 || (asks_of_removals && !is_short && ends_after_tombstones(db, q)) ||
         is_settled(db, archive, &covered, purpose))
         return 0;
     if (covered.from_position == q->from_position && covered.to_position == q->to_position)
