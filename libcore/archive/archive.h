@@ -40,6 +40,7 @@
 #include "libcore/base/json_writer.h"
 #include "libcore/files/handle.h"
 #include "libcore/files/lock_file.h"
+#include "libcore/store/archive_deletions.h"
 
 #define ES_ARCHIVE_EVENTS "events.jsonl"
 #define ES_ARCHIVE_SALTS "salts"
@@ -279,18 +280,6 @@ bool es_archive_is_noted(const esdb_archive *a);
 /* Returns whether the store archives to this place: it is recorded, or the store's own folder. The handle remembers the answer. */
 bool es_archive_is_known(esdb_archive *a);
 
-/* An archive that was deleted on purpose, so that it does not count as missing. */
-struct es_archive_deletion {
-    uint64_t stream; /* from es_origin_name() */
-    uint64_t from, to;
-    bool has_copies;    /* on other nodes, which delete them, too */
-    uint64_t copies_to; /* the last version in its key; `to` is the last one that had left the log */
-    uint64_t position;  /* of the record, if it was read */
-
-    bool has_expired;                      /* it stands for any number of archives: archive_expired_ranges.h */
-    uint64_t last_position, last_epoch_us; /* then none of their events is later */
-};
-
 #define ES_ARCHIVE_SAMPLES_MAX 16 /* one for each node */
 
 /* What a node of a cluster found in a place: archive_reach.c. */
@@ -327,10 +316,6 @@ struct es_archive_notes {
 /* Reads all records. After a failure, *out has those before it. The caller releases *out in any case. */
 int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err);
 void es_archive_notes_release(struct es_archive_notes *n);
-
-/* Returns the deletions of one stream, and sets their number. */
-const struct es_archive_deletion *es_archive_deletions_of(const struct es_archive_notes *n, uint64_t stream,
-                                                          size_t *count);
 
 /* Returns NULL after the last one. */
 struct es_archive_place *es_archive_place_at(const struct es_archive_notes *n, size_t nth);

@@ -106,7 +106,7 @@ static bool find_missing(const struct check *c, struct esdb_text stream, struct 
                          uint64_t *last) {
     const uint64_t name = es_origin_name(c->a->db->settings.user.store_id, stream), end = *last;
     size_t count;
-    const struct es_archive_deletion *d = es_archive_deletions_of(&c->notes, name, &count);
+    const struct es_archive_deletion *d = es_archive_deletions_of(&c->notes.deletions, name, &count);
     while (find_gap(c, stream, erased, first, last)) {
         size_t i = 0;
         while (i < count && (d[i].from > *first || d[i].to < *first || !excuses_gap(c, &d[i])))

@@ -242,7 +242,8 @@ bool es_archive_is_deleted(const struct es_archive_rules *r, const struct es_arc
     size_t count;
     if (skip_covered(&r->expired, name, e->from) > e->to)
         return true;
-    for (const struct es_archive_deletion *d = es_archive_deletions_of(&r->notes, name, &count); count-- > 0; d++) {
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(&r->notes.deletions, name, &count); count-- > 0;
+         d++) {
         if (!d->has_copies || e->from < d->from || e->from > d->to || e->to > d->copies_to)
             continue;
         const uint64_t erased_outside =

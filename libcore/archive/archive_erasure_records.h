@@ -45,11 +45,6 @@ void es_erasure_records_release(struct es_erasure_records *records);
 /* Lists the ids of all erasures by id in *out: struct es_hashed_id, sorted, and valid as long as the records. */
 int es_erasure_records_ids(const struct es_erasure_records *records, struct es_buffer *out, struct esdb_error *err);
 
-/* Appends an event to one of the streams, and waits until this node shows it, since the next check must see it.
- * ESDB_ECONFLICT: the stream has another version. */
-int es_erasure_stream_append(esdb *db, struct esdb_text stream, int64_t version, const char *type,
-                             const struct es_buffer *data, struct esdb_error *err);
-
 /* Writes a new record to a stream that is free. */
 int es_erasure_record_add(esdb *db, const struct es_erasure_records *records, const struct es_erasure_record *r,
                           struct esdb_error *err);

@@ -6,13 +6,13 @@
 
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_evidence.h"
-#include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_successor.h"
 #include "libcore/base/each.h"
 #include "libcore/files/known_place.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/store/archive_expired_ranges.h"
 #include "libcore/stream/origin.h"
 
 static uint64_t name_of(const struct es_expiry *x, const struct es_archive_entry *e) {

@@ -107,13 +107,6 @@ int es_missed_read(struct es_missed *missed, struct esdb_text object) {
     return es_buffer_check(&missed->ranges);
 }
 
-bool es_json_hash(struct esdb_text value, uint64_t *out) {
-    if (value.len != FMT_LEN("\"0123456789abcdef\"") || value.at[0] != '"')
-        return false;
-    *out = strtoull(value.at + 1, NULL, 16);
-    return true;
-}
-
 struct expectation {
     const esdb *db;
     const struct es_missed *missed;

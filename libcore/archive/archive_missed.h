@@ -17,9 +17,6 @@ bool es_missed_lists(const struct es_missed *missed, const esdb *db, const struc
 void es_missed_put(struct es_buffer *out, const struct es_missed *missed);
 int es_missed_read(struct es_missed *missed, struct esdb_text object);
 
-/* Reads a JSON string of 16 hexadecimal digits. */
-bool es_json_hash(struct esdb_text value, uint64_t *out);
-
 /* What one pass has seen. Begins as all zeros. */
 struct es_archive_pass {
     uint64_t end;              /* of the log, before anything was listed */

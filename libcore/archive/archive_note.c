@@ -12,7 +12,6 @@
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
 #include "libcore/append/roll.h"
-#include "libcore/archive/archive_expired_ranges.h"
 #include "libcore/archive/archive_missed.h"
 #include "libcore/archive/archive_moved.h"
 #include "libcore/base/number.h"
@@ -20,7 +19,6 @@
 
 #define PLACE "$archive-place"
 #define MOVED_OUT "$archives-moved-out"
-#define DELETED "$archive-deleted"
 #define OUTDATED "$archives-outdated"
 #define EXAMINED "$archive-examined"
 #define AWAITED "$archives-awaited"
@@ -141,7 +139,7 @@ int es_archive_append_deletion(esdb *db, const struct es_archive_deletion *d, st
     es_put_number(&data, "to", d->to);
     if (d->has_copies)
         es_put_number(&data, "copies_to", d->copies_to);
-    return append_visibly(db, DELETED, &data, err);
+    return append_visibly(db, ES_ARCHIVE_DELETED, &data, err);
 }
 
 int es_archive_note(esdb_archive *a, struct esdb_error *err) {
@@ -225,17 +223,14 @@ static int take_reach(struct es_archive_notes *n, struct esdb_text data) {
 /* Returns 0 or -ENOMEM. */
 static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     const struct esdb_text data = e->binary ? fmt_text(NULL) : e->data;
-    struct es_archive_deletion d = {.position = e->position};
+    struct es_archive_deletion d;
     struct esdb_text value;
     uint64_t before, since;
     n->count++;
     if (fmt_json_find(data, "where", &value))
         return es_places_apply(&n->places, e);
-    if (es_json_number(data, "from", &d.from) && es_json_number(data, "to", &d.to) &&
-        es_json_hash(fmt_json_get(data, "stream"), &d.stream)) {
-        d.has_copies = es_json_number(data, "copies_to", &d.copies_to);
+    if (es_archive_deletion_read(e, &d))
         return es_buffer_add(fmt_text_is(e->event_type, MOVED_OUT) ? &n->moved_out : &n->deletions, &d, sizeof d);
-    }
     if (fmt_text_is(e->event_type, ES_PLACE_LOST)) {
         n->lost_places++;
         return es_places_apply(&n->places, e);
@@ -256,32 +251,6 @@ static int take_record(struct es_archive_notes *n, const struct esdb_event *e) {
     return 0;
 }
 
-static int by_stream_and_position(const void *a, const void *b) {
-    const struct es_archive_deletion *x = a, *y = b;
-    int order = es_by_number(&x->stream, &y->stream);
-    if (order == 0)
-        order = es_by_number(&x->position, &y->position);
-    return order ? order : es_by_number(&x->from, &y->from);
-}
-
-const struct es_archive_deletion *es_archive_deletions_of(const struct es_archive_notes *n, uint64_t stream,
-                                                          size_t *count) {
-    const struct es_archive_deletion *all = (const void *)n->deletions.at;
-    const size_t total = n->deletions.len / sizeof *all;
-    size_t low = 0, high = total;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (all[middle].stream < stream)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *count = 0;
-    while (low + *count < total && all[low + *count].stream == stream)
-        ++*count;
-    return *count > 0 ? all + low : NULL;
-}
-
 int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_error *err) {
     const struct esdb_query q = es_stream_query(&FMT_TEXT(FMT_ARCHIVES_STREAM), ESDB_WITH_SYSTEM);
     struct esdb_event e;
@@ -293,11 +262,10 @@ int es_archive_notes_load(esdb *db, struct es_archive_notes *out, struct esdb_er
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, err)) == 0)
         rc = take_record(out, &e);
     esdb_cursor_close(c);
-    rc = rc == ESDB_END ? es_expired_ranges_load(db, &out->deletions, err) : es_fail(err, rc, "%s", db->path);
-    const size_t size = sizeof(struct es_archive_deletion);
-    if (out->deletions.len > 0)
-        qsort(out->deletions.at, out->deletions.len / size, size, by_stream_and_position);
-    return rc;
+    if (rc == ESDB_END)
+        return es_archive_deletions_complete(db, &out->deletions, err);
+    es_archive_deletions_sort(&out->deletions);
+    return es_fail(err, rc, "%s", db->path);
 }
 
 void es_archive_notes_release(struct es_archive_notes *n) {

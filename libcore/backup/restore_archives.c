@@ -384,7 +384,7 @@ static int give_up_like_source(struct es_restored_archives *x, const struct es_a
         absent.from = unwanted_before;
     }
     const uint64_t name = es_origin_name(x->to->settings.user.store_id, stream);
-    for (const struct es_archive_deletion *d = es_archive_deletions_of(&source->notes, name, &count);
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(&source->notes.deletions, name, &count);
          rc == 0 && count-- > 0; d++)
         rc = give_up(x, &absent, d->from, d->to, true, err);
     /* The erasures that were not repeated. They were named as such. A link notes its erased copies only when its archives

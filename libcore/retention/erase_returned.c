@@ -6,6 +6,7 @@
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/erasure_stream.h"
 #include "libcore/stream/origin.h"
 
 #define STREAM FMT_TEXT(FMT_ERASURE_PREFIX "returned")
@@ -45,7 +46,8 @@ static uint64_t find_giving_up(const esdb *db, const struct es_archive_notes *no
     const uint64_t stream = es_origin_name(db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
     uint64_t position = 0;
     size_t count;
-    for (const struct es_archive_deletion *d = es_archive_deletions_of(notes, stream, &count); count-- > 0; d++)
+    for (const struct es_archive_deletion *d = es_archive_deletions_of(&notes->deletions, stream, &count); count-- > 0;
+         d++)
         if (!d->has_copies && d->from <= e->to && d->to >= e->from && d->position > position)
             position = d->position;
     return position;

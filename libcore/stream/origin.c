@@ -16,11 +16,6 @@ static struct es_origin *records(const struct es_buffer *origins, size_t *count)
     return (struct es_origin *)(void *)origins->at;
 }
 
-uint64_t es_origin_name(const unsigned char store_id[16], struct esdb_text stream) {
-    /* 53 bits, so that every JSON parser keeps the number */
-    return fmt_fold(fmt_checksum(store_id, 16), fmt_checksum(stream.at, stream.len)) >> 11 | 1;
-}
-
 void es_origin_narrow(struct es_origin *o, uint64_t version) {
     if (version == o->from)
         o->last_epoch_us = o->first_epoch_us;

@@ -13,6 +13,7 @@
 
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
+#include "libcore/store/hashed_names.h"
 
 struct es_origin {
     uint64_t origin, into; /* from es_origin_name(); into 0: an erasure */
@@ -20,9 +21,6 @@ struct es_origin {
     uint64_t first_epoch_us, last_epoch_us;
     uint64_t epoch_us; /* of the record, once loaded: last_epoch_us, or else the new time of the copies */
 };
-
-/* Returns the hash that names a stream of a store; never 0. */
-uint64_t es_origin_name(const unsigned char store_id[16], struct esdb_text stream);
 
 /* Reduces the record to one of its versions. The time of the first and of the last one is known exactly. */
 void es_origin_narrow(struct es_origin *o, uint64_t version);

@@ -2,10 +2,10 @@
  *
  * Adjacent ranges of expired versions are joined, and compaction keeps only the newest list of them, so the record grows with the
  * number of streams and not with time. The list is divided into pages, each of which is the newest event of a system stream. */
-#ifndef ES_ARCHIVE_EXPIRED_RANGES_H
-#define ES_ARCHIVE_EXPIRED_RANGES_H
+#ifndef ES_STORE_ARCHIVE_EXPIRED_RANGES_H
+#define ES_STORE_ARCHIVE_EXPIRED_RANGES_H
 
-#include "libcore/archive/archive.h"
+#include "libcore/store/archive_deletions.h"
 
 /* In both functions, the buffer holds struct es_archive_deletion. */
 

@@ -2,8 +2,9 @@
  *
  * Two ranges are joined in the lower of their pages. Pages are written upwards and read downwards, so neither an interruption nor
  * a concurrent reader loses a range that moves. */
-#include "libcore/archive/archive_expired_ranges.h"
+#include "libcore/store/archive_expired_ranges.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
@@ -13,10 +14,12 @@
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
-#include "libcore/archive/archive_erasure_records.h"
 #include "libcore/base/each.h"
+#include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
+#include "libcore/files/handle.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/erasure_stream.h"
 
 #define TYPE "$archives-expired"
 #define PAGE_RANGES_MAX 100 /* so that a page fits into the smallest segment */
