@@ -132,8 +132,9 @@ static int check_range(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
 }
 
 int es_fold_check_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
+    const bool wants_only_log = f->flags & ESDB_FOLD_NO_ARCHIVES && !f->is_projection; /* whose later runs would not */
     const struct es_range_check check = {.reason = ESDB_LACK_REMOVED,
-                                         .reads_archives = f->archive.source || f->flags & ESDB_FOLD_NO_ARCHIVES};
+                                         .reads_archives = f->archive.source || wants_only_log};
     return check_range(f, db, q, check, err);
 }
 

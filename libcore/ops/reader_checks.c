@@ -232,7 +232,7 @@ static const char *advise_range(const struct esdb_query *q, struct es_read_purpo
 static int fail_on_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
                         enum esdb_lack reason) {
     const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
-    const struct es_range_check check = {.reason = reason, .reads_archives = true};
+    const struct es_range_check check = {.reason = reason, .reads_archives = true, .opens_no_archives = !archive};
     struct esdb_error why = {0};
     const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, check, &why);
 
@@ -256,6 +256,7 @@ int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read
 int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
                             struct esdb_error *err) {
     const struct es_read_purpose lists = {0};
+    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .opens_no_archives = true};
     const bool takes_last = start.last < UINT64_MAX;
     struct esdb_query range = *q;
     struct esdb_error why = {0};
@@ -271,7 +272,7 @@ int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_foll
         range.from_position = MAX(q->from_position, start.position);
     }
 
-    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, archived_events, &why);
+    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, check, &why);
 
     if (rc == ESDB_EINCOMPLETE)
         return es_fail(err, rc, "%s (they are in archives, which a follower cannot read; %s)", why.text,

@@ -10,7 +10,8 @@
 
 static int refuse(esdb *db, const struct esdb_query *q, bool is_for_append, const char *reader, const char *advice,
                   struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .is_for_append = is_for_append};
+    struct es_range_check check = {
+        .reason = ESDB_LACK_REMOVED, .only_archived = true, .opens_no_archives = true, .is_for_append = is_for_append};
     struct esdb_error why = {0};
     const int rc = q->flags & ESDB_NO_ARCHIVE ? 0 : es_range_check(db, q, &check, &why);
     if (rc != ESDB_EINCOMPLETE)
@@ -27,7 +28,8 @@ int es_refuse_archived_from(esdb *db, const struct esdb_query *q, uint64_t start
 }
 
 int es_refuse_blind_condition(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .is_for_append = true};
+    struct es_range_check check = {
+        .reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = true, .is_for_append = true};
     struct esdb_error why = {0};
     int rc =
         refuse(db, q, true, "the condition of an append", "read them first and name the position after that or, ", err);

@@ -17,6 +17,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/truncation_end.h"
+#include "libcore/store/archive_deletions.h"
 #include "libcore/store/selected_types.h"
 
 #define MAY_BE_INCOMPLETE "so the result may be incomplete, if any of them matched the filters"
@@ -28,6 +29,8 @@ struct search {
     struct es_stream_filter streams;
     struct es_selected_types types;
     struct esdb_query range; /* its as_of is a position of the store */
+    bool has_deletions;
+    struct es_buffer deletions; /* of archives */
 };
 
 static bool names_stream(const struct esdb_query *q, struct esdb_text stream) {
@@ -58,13 +61,24 @@ static int check_archive(const struct search *s, const struct es_removal *r, str
                           effect_on_result(&s->range, r->stream));
 }
 
+/* Deletions that cannot be read leave their events archived, which is the reading that refuses more. */
+static bool is_still_archived(struct search *s, const struct es_removal *r) {
+    if (!r->archived || !s->check->opens_no_archives)
+        return r->archived;
+    if (!s->has_deletions && es_archive_deletions_load(s->db, &s->deletions, NULL) < 0)
+        es_buffer_clear(&s->deletions);
+    s->has_deletions = true;
+    return !es_archive_deletions_cover(&s->deletions, es_origin_name(s->db->settings.user.store_id, r->stream),
+                                       r->first_version, r->last_version);
+}
+
 static int check_removal(struct search *s, const struct es_removal *r, struct esdb_error *err) {
     struct es_stream_tombstones now;
     if (!es_selected_types_include(&s->types, &r->types))
         return 0;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
-    if (r->archived ? s->check->reads_archives : s->check->only_archived)
+    if (is_still_archived(s, r) ? s->check->reads_archives : s->check->only_archived)
         return 0;
     int rc = es_tombstones_of(s->db, r->stream, s->range.as_of + 1, &now, err);
     if (rc < 0 || now.closed || r->last_version < now.deleted_before) /* they would not count anyway */
@@ -278,6 +292,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
     if (rc < 0)
         return rc;
     rc = search_truncations(&s, err);
+    es_buffer_release(&s.deletions);
     es_selected_types_release(&s.types);
     es_stream_filter_release(&s.streams);
     return rc;
@@ -336,7 +351,8 @@ int esdb_range_lacks(esdb *db, const struct esdb_query *q, enum esdb_lack reason
     struct es_range_check check = {.reason = reason,
                                    .only_archived = reason == ESDB_LACK_ARCHIVED,
                                    .reads_archives = reason == ESDB_LACK_DESTROYED};
-    if (check.only_archived || check.reads_archives)
+    check.opens_no_archives = check.only_archived || check.reads_archives;
+    if (check.opens_no_archives)
         check.reason = ESDB_LACK_REMOVED;
     const int rc = es_range_check(db, q, &check, err);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;

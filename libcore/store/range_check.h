@@ -16,10 +16,11 @@ struct es_range_check {
     enum esdb_lack reason;
 
     /* The rest is for ESDB_LACK_REMOVED. */
-    bool reads_archives;   /* so archived events do not count: the read fails if it does not find them */
-    bool is_for_append;    /* a writer has the index of names, which can spare it the removals of other streams */
-    bool only_archived;    /* to learn whether reading archives would add events */
-    bool only_truncations; /* a cursor that continues at a bookmark has reported the rest */
+    bool reads_archives;    /* so archived events do not count: the read fails if it does not find them */
+    bool is_for_append;     /* a writer has the index of names, which can spare it the removals of other streams */
+    bool only_archived;     /* to learn whether reading archives would add events */
+    bool opens_no_archives; /* so the check itself counts events as destroyed once their archives were deleted */
+    bool only_truncations;  /* a cursor that continues at a bookmark has reported the rest */
 
     /* If this is set, only those archived events count whose archives were deleted. Archives are above this layer, so it is asked
      * about each removal. It returns 1 if the range needs such events, 0, or an error. */

@@ -50,7 +50,8 @@ static int count_events(esdb *db, struct esdb_query q, const struct progress *ol
 }
 
 static int find_lack(esdb *db, const struct esdb_query *q, bool only_archived, bool *out, struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = only_archived};
+    struct es_range_check check = {
+        .reason = ESDB_LACK_REMOVED, .only_archived = only_archived, .opens_no_archives = true};
     struct esdb_error why = {0};
     int rc = es_range_check(db, q, &check, &why);
     *out = rc == ESDB_EINCOMPLETE;

@@ -572,7 +572,7 @@ sealed() {
     kill_node c TERM
     start_node c --rejoin
     wait_for 30 healthy c
-    assert_equal "$(esdb-read -S c s --count)" 1
+    assert_equal "$(esdb-read -S c s --no-archive --count)" 1
     assert_equal "$(esdb-read -S c s --with-archive --count)" 10
 }
 

@@ -219,3 +219,17 @@ with store.subscribe("model", "account", after=None, once=True) as events:
     assert sum(1 for _ in events) == 10
 PYTHON
 }
+
+@test "events whose archives have expired count as destroyed" {
+    run -9 esdb-sub create mailer account
+    esdb-archive delete -q --before now account
+    esdb-sub create mailer account
+    assert_equal "$(esdb-tail account --once -o data | wc -l)" 3
+    assert_equal "$(esdb-stream list --archived)" ''
+    assert_equal "$(sql "select count(*) from esdb_events('$ESDB_STORE') where stream_id = 'account'")" 3
+    run -9 esdb-tail account --once --from pos:1
+    assert_output --partial '[removed-events]'
+    one_more | esdb-append -q account
+    esdb-scavenge -q --ignore-subscriptions
+    run -9 esdb-sub create second account
+}

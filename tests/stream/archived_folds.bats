@@ -130,7 +130,8 @@ each_fold() {
     needs_release 1.5.0
     archive a
     for name in rebuilt accepted; do "$OLD/esdb-fold" --all --sum .data.n --name $name; done
-    gives 12 --all --sum .data.n --name meant --no-archive
+    refuses 'a: retention has removed.*--no-snapshot' --all --sum .data.n --name meant --no-archive
+    gives 12 --all --sum .data.n --name meant --no-archive --no-snapshot
     run esdb-doctor
     assert_output --regexp 'projection accepted was begun without.*projection rebuilt was begun without'
     refute_output --partial meant
