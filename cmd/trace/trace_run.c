@@ -171,7 +171,7 @@ static int report_gaps(const struct cmd_trace_request *r, const esdb_trace *t) {
 
 static int report_open(int rc, const struct esdb_error *err, const char *id) {
     if (rc == ESDB_ENOTFOUND)
-        return not_found(id, "no such event");
+        return not_found(id, "no such event in the log");
     if (rc == ESDB_EUSAGE) {
         cmd_message("%s: %s: use a higher --max", id, err->text);
         return ES_EXIT_USAGE;
@@ -383,7 +383,7 @@ int cmd_trace_keyed(struct cmd_trace_request *r, char **ids) {
 /* Builds the graph for an id. Returns 0, or an exit status after a message. */
 static int open_graph(struct cmd_trace_request *r, const char *id, esdb_trace **out) {
     static const char *const missing[] = {[CMD_TRACE_BY_ANY] = "no event and no correlation has this id",
-                                          [CMD_TRACE_BY_EVENT] = "no such event",
+                                          [CMD_TRACE_BY_EVENT] = "no such event in the log",
                                           [CMD_TRACE_BY_CORRELATION] = "no event has this correlation_id"};
     struct esdb_error err = {0};
     int rc = ESDB_ENOTFOUND;

@@ -22,8 +22,9 @@ bool sv_refuse_missing_cause(struct http_request *r) {
     const char *id = sv_parameter(r, "caused-by");
 
     return sv_problem(r, 404, ES_EXIT_NOT_FOUND,
-                      "--caused-by: no event has the id %s; of one in another store: -m causation_id=%s", id,
-                      ES_SHELL_WORD(id));
+                      "--caused-by: no event in the log has the id %s; for an archived event or one of another store, "
+                      "use -m causation_id=%s",
+                      id, ES_SHELL_WORD(id));
 }
 
 /* An event that the client may not read does not exist for it. */

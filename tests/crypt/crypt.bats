@@ -293,7 +293,7 @@ ended_with() {
     esdb-backup -q -S a backup
     esdb-backup -q restore backup restored
     esdb-scavenge -q -S restored --archive --keep 1 --no-require-snapshot s
-    assert_equal "$(esdb-read -S restored s --count)" 1
+    assert_equal "$(esdb-read -S restored s --no-archive --count)" 1
     values() {
         for store in a b backup restored; do
             esdb-read -S "./$store" --with-archive s --jq .data.v | decrypt | xargs
