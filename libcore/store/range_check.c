@@ -274,8 +274,18 @@ static int search_truncations(struct search *s, struct esdb_error *err) {
     return rc;
 }
 
+/* The record of a removal only bounds the positions of its events, so those of other streams lie between them. */
+static bool is_one_remaining_event(esdb *db, const struct esdb_query *q) {
+    struct esdb_query one;
+    esdb_query_init(&one);
+    one.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    one.from_position = one.to_position = q->from_position;
+    return q->from_position == q->to_position && has_at_least(db, &one, 1);
+}
+
 static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
     struct search s = {.db = db, .check = check, .types = {.db = db, .query = q}, .range = *q};
+    struct esdb_error why = {0};
     uint64_t end, tombstones_end, logged_since_us;
     int rc = esdb_end_position(db, &end, err);
     if (rc < 0)
@@ -291,7 +301,8 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
     rc = es_stream_filter_init(&s.streams, q, err);
     if (rc < 0)
         return rc;
-    rc = search_truncations(&s, err);
+    rc = search_truncations(&s, &why);
+    rc = rc == ESDB_EINCOMPLETE && is_one_remaining_event(db, q) ? 0 : es_pass_on(err, rc, &why);
     es_buffer_release(&s.deletions);
     es_selected_types_release(&s.types);
     es_stream_filter_release(&s.streams);

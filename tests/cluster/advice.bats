@@ -248,7 +248,7 @@ spoil() {
     kill_node c
     for n in 2 3 4; do put a "$n"; done
     esdb-scavenge -q -S a
-    assert_equal "$(numbers a)" 4
+    assert_equal "$(esdb-read -S a --no-archive numbers -o data)" 4
     kill_node a
     kill_node b
     start_node c --recover --without a,b

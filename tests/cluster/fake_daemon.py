@@ -1,5 +1,5 @@
 """fake_daemon.py STORE: answers each question on the store's socket with the file answers/QUESTION, without its numbers.
-Like a daemon of an earlier version, it refuses a question for which there is no file."""
+It refuses a question for which there is no file."""
 import os
 import re
 import socketserver

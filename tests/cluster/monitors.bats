@@ -38,6 +38,8 @@ fake_daemon() {
     mkdir answers
     background python3 "$BATS_TEST_DIRNAME/fake_daemon.py" a
     echo 'term 2 leader a' >answers/leader
+    echo 'request 1' >'answers/archives refresh'
+    printf yes >'answers/archives complete'
     wait_for 30 test -S a/esdb.sock
 }
 

@@ -122,15 +122,16 @@ released() {
     expect 200 GET '/streams/s?until-end' "${SSE[@]}" -H "Last-Event-ID: $(last_id)"
 }
 
-@test "a position alone gets a warning of what retention has removed" {
+@test "a position alone fails if retention has removed events after it" {
     events 6 s | esdb-append -q
     keep 1 s
     start_server
     for path in '/streams/s?from=2' '/events?from=2&reverse' '/streams/s?from=pos:2&follow&until-end' \
         '/streams/s?versions=4..'; do
-        expect 200 GET "$path"
+        expect 409 GET "$path"
+        assert_output --partial '[removed-events]'
+        expect 200 GET "$path&no-warn=removed-events"
         assert_output "$(esdb-read s)"
-        assert_regex "$(header Esdb-Message)" 'retention removed events up to version 4'
     done
     for path in /streams/s '/streams/s?from=5' '/streams/s?from=start&follow&until-end' \
         '/streams/s?versions=5..' '/events?versions=5..'; do

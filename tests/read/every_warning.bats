@@ -149,7 +149,10 @@ LONG_STATE='reduce=.%2B[$event]'
     tool_and_address esdb-read s --from 1
     small_answer /streams/s?from=1
     python_read from_position=1
-    small_answer '/streams/new?fail-if=[{"tags":["booked"]}]' --json '{"event_type":"T"}'
+    fetch default '/streams/new?fail-if=[{"tags":["booked"]}]' --json '{"event_type":"T"}'
+    assert_regex "$output $(jq .detail body)" '^409 .*no-warn=removed-events'
+    fetch accepted '/streams/new?fail-if=[{"tags":["booked"]}]' --json '{"event_type":"T"}'
+    assert_output 200
     in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", tags=["booked"]))'
     KIND=note in_sql
 }
@@ -218,6 +221,18 @@ LONG_STATE='reduce=.%2B[$event]'
     ESDB_NO_WARN=unparsed-lines python_read 'parse="combined"'
 }
 
+@test "missing-time: a field has no time" {
+    given '{"at":"2024-03-05T10:00:00Z"}' '{"at":"2024-03-05T11:00:00Z"}' '{"at":"soon"}'
+    asks_for_times .data.at
+}
+
+@test "unreadable-times: no field has a time" {
+    KIND=failure
+    given '{"at":"soon"}' '{"at":"later"}'
+    tool_and_address esdb-read s --log-time .data.at --since 2020-01-01
+    ESDB_NO_WARN=missing-time python_read "log_time='.data.at', since='2020-01-01'"
+}
+
 @test "append-time: a day before the store began is asked of an imported log" {
     KIND=failure
     given '"2024-03-05 09:00:00 a"' '"2024-03-05 10:00:00 b"'
@@ -230,18 +245,6 @@ asks_for_times() {
     tool_and_address esdb-read s --log-time "$1" --since 2020-01-01
     both_answers "log-time=$1&since=2020-01-01"
     python_read "log_time='$1', since='2020-01-01'"
-}
-
-@test "missing-time: a field has no time" {
-    given '{"at":"2024-03-05T10:00:00Z"}' '{"at":"2024-03-05T11:00:00Z"}' '{"at":"soon"}'
-    asks_for_times .data.at
-}
-
-@test "unreadable-times: no field has a time" {
-    KIND=failure
-    given '{"at":"soon"}' '{"at":"later"}'
-    tool_and_address esdb-read s --log-time .data.at --since 2020-01-01
-    ESDB_NO_WARN=missing-time python_read "log_time='.data.at', since='2020-01-01'"
 }
 
 @test "guessed-time: PM may begin the message" {

@@ -233,3 +233,14 @@ PYTHON
     esdb-scavenge -q --ignore-subscriptions
     run -9 esdb-sub create second account
 }
+
+@test "one event can be read by its position between destroyed events" {
+    new_store mixed
+    for stream in lost kept lost lost; do esdb-append -q -t T --no-data $stream; done
+    esdb-scavenge -q --keep 1 --no-require-snapshot lost
+    run -0 esdb-read --all --from 1 -n 1 --fields stream_id
+    assert_output --partial kept
+    assert_equal "$(sql "select stream_id from esdb_events('$ESDB_STORE') where position = 1")" kept
+    run -9 esdb-read --all --from 1 -n 2
+    run -9 esdb-read --all --from 2 --to 2
+}

@@ -22,7 +22,7 @@ answers() {
     esdb-read -S "$1" kept
     esdb-read -S "$1" --all -t Kept
     esdb-read -S "$1" --all --id k3
-    esdb-read -S "$1" --all --since @1
+    esdb-read -S "$1" --all --since @1 --no-warn removed-events
 }
 
 has_answers() {

@@ -79,7 +79,7 @@ def check_cursor_that_has_not_begun():
 check_forgotten_reader()
 check_cursor_that_has_not_begun()
 check_next_call("append", lambda store: store.append("s", NewEvent("A")))
-check_next_call("load", lambda store: store.load("s"))
+check_next_call("load", lambda store: store.load("s", from_version=3990))
 check_next_call("read", lambda store: list(store.read("s")))
 check_next_call("end_position", lambda store: store.end_position())
 check_next_call("load_snapshot", lambda store: store.load_snapshot("s"))
