@@ -207,7 +207,7 @@ class Steps:
             self.remove(PROJECTION, self.model.subscriptions[PROJECTION])
             return
         pattern = self.some_stream().name.split('-')[0] + '-*'
-        output = self.change('fold', '--name', PROJECTION, '--change', pattern).stdout
+        output = self.change('fold', '--name', PROJECTION, '--change', '--no-snapshot', pattern).stdout
         compare('the state of the projection', json.loads(output or '{}'), {e.id: e.secret for e in self.model.shown(pattern)})
         self.model.subscriptions[PROJECTION] = Subscription(pattern, self.model.events[-1].position + 1)
 
