@@ -163,11 +163,10 @@ static int take_options(struct sql_cursor *c, struct esdb_error *err) {
 /* The library names the option of the tools. */
 static int check_audience(struct esdb_error *err) {
     const int rc = esdb_audience_check(err);
-    char *option = rc != 0 ? strstr(err->text, "--no-warn ") : NULL;
-    if (option) {
-        memmove(option, option + 2, strlen(option + 2) + 1);
-        memcpy(option, NO_WARN, strlen(NO_WARN));
-    }
+    const size_t len = strlen(err->text);
+    if (rc != 0)
+        sqlite3_snprintf((int)(sizeof err->text - len), err->text + len,
+                         " (in SQL, " NO_WARN "NAME accepts a warning)");
     return rc;
 }
 

@@ -16,22 +16,21 @@ static void print_receipts(void *context, struct esdb_text lines) {
 }
 
 static void tell(void *context, const char *text) {
+    const struct cmd_file_importer *i = context;
+
+    cmd_message("%s: %s", i->path, text);
+}
+
+static void show(void *context, enum es_warning w, const char *text) {
     struct cmd_file_importer *i = context;
 
-    if (!fmt_begins(text, "warning: ")) {
-        cmd_message("%s: %s", i->path, text);
+    if (w == ES_WARN_UNNAMED) {
+        cmd_message("%s", text);
         return;
     }
     pthread_mutex_lock(&i->reports_mutex);
     cmd_file_report(&i->reports, 0, "%s: %s", i->path, text); /* each look at a refused file gives it again */
     pthread_mutex_unlock(&i->reports_mutex);
-}
-
-static void show(void *context, enum es_warning w, const char *text) {
-    if (w == ES_WARN_UNNAMED)
-        cmd_message("%s", text);
-    else
-        tell(context, text);
 }
 
 void cmd_file_importer_init(struct cmd_file_importer *i, const struct cmd_append *a, esdb *db) {

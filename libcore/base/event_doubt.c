@@ -28,11 +28,8 @@ static void describe(char doubt[ES_DOUBT_ROOM], enum es_warning w, struct esdb_t
 
 static void hear(void *catcher, enum es_warning w, const char *warning) {
     struct catcher *c = catcher;
-    struct esdb_text text = fmt_text(warning);
-    const bool is_hint = fmt_text_skip(&text, "hint: ");
-    fmt_text_skip(&text, "warning: ");
-    if (es_warning_name(w))
-        text.len -= strlen(es_warning_name(w)) + FMT_LEN(" []");
+    bool is_hint;
+    const struct esdb_text text = es_warning_message(w, warning, &is_hint);
     es_audience_swap(c->user);
     if (is_hint) {
         es_hint("%.*s", (int)text.len, text.at);

@@ -167,6 +167,15 @@ static void compose(char text[ES_WARNING_ROOM], enum es_warning w, const char *f
         snprintf(text + strlen(text), NAME_ROOM, " [%s]", table[w].name);
 }
 
+struct esdb_text es_warning_message(enum es_warning w, const char *shown, bool *is_hint) {
+    struct esdb_text text = fmt_text(shown);
+    *is_hint = fmt_text_skip(&text, "hint: ");
+    fmt_text_skip(&text, "warning: ");
+    if (table[w].name)
+        text.len -= strlen(table[w].name) + FMT_LEN(" []");
+    return text;
+}
+
 static void give(struct es_audience *a, enum es_warning w, const char *format, va_list args) {
     char text[ES_WARNING_ROOM];
     if (!hear(a, w) || !a->show)

@@ -61,6 +61,9 @@ enum es_warning {
 
 const char *es_warning_name(enum es_warning w); /* NULL for ES_WARN_UNNAMED */
 
+/* Returns what was given to es_warn() or es_hint(), for an audience that passes on the text which it is shown. */
+struct esdb_text es_warning_message(enum es_warning w, const char *shown, bool *is_hint);
+
 /* Adds the names of a list like "a,b" to a set. ESDB_EUSAGE: one is unknown; the others are added even so. */
 int es_warning_set_parse(struct esdb_text names, uint64_t *set, struct esdb_error *err);
 

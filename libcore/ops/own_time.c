@@ -1,7 +1,6 @@
 /* own_time.c: see own_time.h. */
 #include "libcore/ops/own_time.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #include "format/text/json_path.h"
@@ -12,6 +11,7 @@
 #include "libcore/filter/logged_time.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/filter/syntax/lexer.h"
+#include "libcore/os/c_locale.h"
 
 /* These bound the search in an event of any size. */
 #define MEMBERS_MAX 100
@@ -62,10 +62,10 @@ static bool is_time_name(struct esdb_text key) {
     size_t len = 0;
 
     for (size_t i = 0; i < key.len && len < sizeof letters - 1; i++)
-        if (isalpha((unsigned char)key.at[i]))
-            letters[len++] = (char)tolower((unsigned char)key.at[i]);
+        if ((key.at[i] >= 'a' && key.at[i] <= 'z') || (key.at[i] >= 'A' && key.at[i] <= 'Z'))
+            letters[len++] = key.at[i];
     for (size_t i = 0; i < sizeof time_names / sizeof *time_names; i++)
-        if (strcmp(letters, time_names[i]) == 0)
+        if (es_strcasecmp(letters, time_names[i]) == 0)
             return true;
     return false;
 }

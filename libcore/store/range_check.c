@@ -148,6 +148,25 @@ static bool may_reach(esdb *db, const struct esdb_query *q, struct esdb_text str
     return !find_trace(db, stream, last + 1, &t) || (t.position > q->from_position && t.epoch_us >= q->since_us);
 }
 
+/* Lowers *before to what a truncation hides in archives, if it takes nothing more from the log. That is so if it ends among the
+ * versions that were removed earlier, or if a restore has skipped versions with it, which it marks as erased. */
+static int leave_out_earlier_removals(esdb *db, struct esdb_text stream, const struct esdb_event *e, uint64_t *before,
+                                      struct esdb_error *err) {
+    struct es_stream_tombstones earlier, own;
+    int rc = es_tombstones_of(db, stream, e->position, &earlier, err);
+    if (rc == 0)
+        rc = es_tombstones_of(db, stream, e->position + 1, &own, err);
+    if (rc < 0)
+        return rc;
+    uint64_t first_new = earlier.truncated_before;
+    for (uint64_t from, to; own.erased.len > 0 && fmt_tombstone_next_erased(&own.erased, &from, &to);)
+        if (from <= first_new && first_new <= to)
+            first_new = to + 1;
+    if (first_new >= *before)
+        *before = MIN(*before, own.archived_from);
+    return 0;
+}
+
 /* A truncation on request hides archived events too. One that does not is by the retention of version 0.1, whose records do not
  * say whether it has archived the events. */
 static int check_truncation(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
@@ -157,7 +176,9 @@ static int check_truncation(struct search *s, const struct esdb_event *e, struct
     int64_t passed = -1; /* the last version before the range */
     if (!es_json_number(e->data, "truncated_before", &before) || ends_before_range(e, &s->range))
         return 0;
-    int rc = es_tombstones_of(s->db, stream, s->range.as_of + 1, &now, err);
+    int rc = leave_out_earlier_removals(s->db, stream, e, &before, err);
+    if (rc == 0)
+        rc = es_tombstones_of(s->db, stream, s->range.as_of + 1, &now, err);
     if (rc == 0 && s->range.from_position > 0)
         rc = es_stream_version_before(s->db, stream, s->range.from_position, &passed, err);
     if (rc < 0 || now.closed || before <= es_stream_begin(stream, &now) || before <= (uint64_t)(passed + 1) ||

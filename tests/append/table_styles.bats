@@ -101,6 +101,7 @@ at_terminal() { run -0 script -qec "$1" /dev/null </dev/null; }
         gives "{\"a\":1,\"n\":$other} {\"a\":2,\"n\":1.250}" "a;n\n1;$other\n2;1.250\n"
         gives "{\"a\":1,\"n\":1.250} {\"a\":2,\"n\":$other}" "a;n\n1;1.250\n2;$other"
     done
+    # sleep: the second row is to arrive in a later read, and the result is the same if it does not.
     { printf 'a;n\n1;1.250\n' && sleep 0.3 && printf '2;12.5\n'; } | esdb-append -q --csv -t T slow
     assert_equal "$(esdb-read slow --count)" 2
     { echo 'a;n' && yes '1;1.250' | head -n 50000 && echo '2;12.5'; } >long.csv

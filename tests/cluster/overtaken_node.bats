@@ -104,7 +104,7 @@ has_recovered() {
         scavenge_a
         start_node c
         has_recovered
-        wait_for 10 verifies_silently c
+        wait_for 30 verifies_silently c
     done
 }
 

@@ -134,5 +134,5 @@ has_no_deleted_files() {
     mount_share --create-for-user=4321 --chown-deny
     esdb-stream set --max-count 1 --archive=share/cold a
     esdb-scavenge -q
-    assert_equal "$(esdb-read a --count) $(esdb-read a --with-archive --count)" '1 5000'
+    assert_equal "$(esdb-read a --no-archive --count) $(esdb-read a --count)" '1 5000'
 }

@@ -130,7 +130,7 @@ decides() {
         'esdb-scavenge --erase second'; do
         see other
         mv seen other.seen
-        see s -t A
+        see s -t A --no-warn removed-events
         $change >/dev/null
         decides 3
         events 200 filler | esdb-append -q # now it is found through the index

@@ -41,7 +41,7 @@ each_form() {
 @test "an empty cell or a dash that is left out is neither reported nor parked" {
     add 1 '"-"' 3 '""' 500
     each_form 1 delivers 0 0,2 --select '.data.n >= 1 and .data.n <= 100'
-    assert_equal "$(parked a1)" ''
+    assert_empty_stdout parked a1
 }
 
 @test "a regular expression does not hide such events from a follower" {

@@ -26,8 +26,9 @@ load ../lib/pages
     label=$(sed -n "s,^const LABEL = /\(.*\)/;,\1,p" "$REPO/serve/page/warnings.js")
     assert [ -n "$label" ]
     start_server
-    expect 200 GET '/events?select=.status%3D200&limit=0&hints'
-    assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(test($l))) | length')" 2
+    esdb-append -q -t Requested --no-data web
+    expect 200 GET '/events?type=Reqested&hints'
+    assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(test($l))) | length')" 1
 }
 
 @test "docs/operating/browser.md runs and prints what it shows" { run_page docs/operating/browser.md; }

@@ -163,7 +163,7 @@ END
     heard_by strict 'in the selected range' esdb-trace actor recent
 }
 
-@test "a strict read with archives in Python fails if its range reaches events that they lack" {
+@test "a read with archives in Python fails if its range reaches events that they lack" {
     requests
     esdb-append -q -t info --no-data web
     esdb-scavenge -q --no-require-snapshot --before-version 1 --archive web
@@ -173,8 +173,8 @@ END
 from libesdb import *
 query = Query('web', since='2024-03-01')
 def count(store, query, **options): return len(list(store.read(query, archive=True, **options)))
-with Store('$ESDB_STORE') as plain, Store('$ESDB_STORE', strict=True) as s:
-    print(count(plain, query), count(s, 'web'), count(s, query, reverse=True, limit=2), count(s, query, limit=0))
+with Store('$ESDB_STORE', no_warn='removed-events') as accepting, Store('$ESDB_STORE') as s:
+    print(count(accepting, query), count(s, 'web'), count(s, query, reverse=True, limit=2), count(s, query, limit=0))
     count(s, query)"
     assert_line -n 0 '2 2 2 0'
     assert_output --regexp 'deleted with their archives.*\[removed-events\].*Incomplete'

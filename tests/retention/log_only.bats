@@ -150,7 +150,7 @@ sql() {
     [[ $output == *'account: has archived events'*--no-archive ]]
     run -9 esdb-tail --name a account --once
     run -9 esdb-tail --name a account --dry-run
-    [ -z "$(esdb-sub list --json)" ]
+    assert_empty_stdout esdb-sub list --json
     esdb-sub create a account --from pos:7
     esdb-sub create b account --no-archive
     esdb-sub create c --all -t Opened
@@ -164,7 +164,7 @@ sql() {
     run -9 esdb-sub seek a start
     run -9 esdb-sub seek a pos:6 --dry-run
     run -9 esdb-tail --name a account --change --from start --once
-    [ -z "$(esdb-tail --name a --once)" ]
+    assert_empty_stdout esdb-tail --name a --once
     esdb-sub seek a pos:7
     esdb-sub seek a start --no-archive
     [ "$(esdb-tail --name a account --change --from start --once --no-archive | wc -l)" = 3 ]
@@ -192,7 +192,7 @@ sql() {
 
 @test "the program of a new link does not begin before archived events" {
     run -9 esdb-link create a account --jq .
-    [ -z "$(esdb-link list --json)" ]
+    assert_empty_stdout esdb-link list --json
     esdb-link create a account --jq . --no-archive
     esdb-link create b account --jq . --from pos:7
     esdb-link create c account
@@ -225,7 +225,7 @@ PYTHON
     esdb-archive delete -q --before now account
     esdb-sub create mailer account
     assert_equal "$(esdb-tail account --once -o data | wc -l)" 3
-    assert_equal "$(esdb-stream list --archived)" ''
+    assert_empty_stdout esdb-stream list --archived
     assert_equal "$(sql "select count(*) from esdb_events('$ESDB_STORE') where stream_id = 'account'")" 3
     run -9 esdb-tail account --once --from pos:1
     assert_output --partial '[removed-events]'
@@ -243,4 +243,11 @@ PYTHON
     assert_equal "$(sql "select stream_id from esdb_events('$ESDB_STORE') where position = 1")" kept
     run -9 esdb-read --all --from 1 -n 2
     run -9 esdb-read --all --from 2 --to 2
+}
+
+@test "a truncation among archived events leaves the later ones readable from their first version" {
+    esdb-stream truncate --before 2 account >/dev/null
+    assert_equal "$(esdb-read account --versions 2.. --count)" 8
+    run -9 esdb-read account --versions 1.. --count
+    assert_output --partial 'events before version 2 were truncated'
 }

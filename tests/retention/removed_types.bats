@@ -69,7 +69,7 @@ lacks_events() {
 }
 
 @test "version 1.5 reads a record with types, and its own records may have had any type" {
-    needs_release 1.5.0
+    needs_release 1.5.0 esdb-read esdb-scavenge
     expire Line
     run -9 "$OLD/esdb-read" log --strict --since 2020-01-01 --count
     is_whole -t OrderPlaced

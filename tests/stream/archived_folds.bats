@@ -127,7 +127,7 @@ each_fold() {
 }
 
 @test "the doctor lists a projection that 1.5 began without its first events, until it is rebuilt or accepted" {
-    needs_release 1.5.0
+    needs_release 1.5.0 esdb-fold
     archive a
     for name in rebuilt accepted; do "$OLD/esdb-fold" --all --sum .data.n --name $name; done
     refuses 'a: retention has removed.*--no-snapshot' --all --sum .data.n --name meant --no-archive
