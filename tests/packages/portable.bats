@@ -121,7 +121,7 @@ make_shop() {
     enter_bare_root
     make_shop
     esdb-scavenge -S shop --archive --keep 1 --no-require-snapshot order-1
-    run -0 esdb-read -S shop order-1 --count
+    run -0 esdb-read -S shop order-1 --no-archive --count
     assert_output 1
     run -0 esdb-read -S shop order-1 --with-archive -R --jq .data.item
     assert_output $'tea\ncoffee\ntoffee'

@@ -50,7 +50,7 @@ same_everywhere() {
     same_everywhere esdb-read 'job-*'
     assert_equal "$(wc -l <expected)" 130
     same_everywhere esdb-read --all --count
-    same_everywhere esdb-read --all -t Counted --since "$time"
+    same_everywhere esdb-read --all -t Counted --since "$time" --no-warn removed-events
     same_everywhere esdb-read --all -E --grep '"n":1[0-9]'
     same_everywhere esdb-fold --sum .data.n thin
     same_everywhere esdb-fold --per-stream --no-snapshot --reduce '.n += 1' thin 'job-*'
