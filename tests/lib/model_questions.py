@@ -174,7 +174,7 @@ class Trace:
     name: str
 
     def command(self, model: Model) -> Command:
-        return Command(("esdb-trace", "correlated", self.name))
+        return Command(("esdb-trace", "correlated", "--no-archive", self.name))
 
     def expected(self, model: Model) -> Answer:
         found = [e for e in model.shown() if not e.removed and not e.stream.startswith("$") and e.metadata.get("correlation_id") == self.name]

@@ -227,7 +227,7 @@ class Consume:
     name: str
 
     def command(self, model: Model) -> Command:
-        return Command(("esdb-tail", "--name", self.name, "--all", "--from", "start", "--once"))
+        return Command(("esdb-tail", "--name", self.name, "--all", "--no-archive", "--from", "start", "--once"))
 
     def status(self, model: Model) -> int:
         return 0

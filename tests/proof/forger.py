@@ -280,7 +280,7 @@ class Forger:
     def head(self):
         """Tells readers that there are no tombstones."""
         self.save()
-        run("esdb-append -S forged -q -t T later")
+        run("esdb-append -S forged -q -t T --no-data later")
         m = 0x9e3779b97f4a7c15
         with open("forged/head", "r+b") as file:
             file.seek(280)
