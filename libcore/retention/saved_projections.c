@@ -32,7 +32,10 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
     uint64_t created_us;
     if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
         p->must_rebuild = true;
-        p->has_had_state |= sub->state.position > sub->record.start;
+        if (sub->state.position > sub->record.start)
+            p->has_had_state = true;
+        else /* the next run is a beginning, for which no earlier consent counts */
+            p->made_since = 0;
         return sub->record.owner == ES_SUB_OWNER_PROJECTION && p->has_had_state ? 0 : ESDB_END;
     }
     if (!fmt_text_is(fmt_json_get(data, "selector"), sub->record.selector) ||
