@@ -103,9 +103,10 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
 @test "time queries work after old events were removed" {
     days
     esdb-stream truncate --before 5 s
-    assert_equal "$(positions --all --since 2025-01-01)" '5 6 7 8 9'
+    run -9 esdb-read --all --since 2025-01-01
+    assert_equal "$(positions --all --since 2025-01-01 --no-warn removed-events)" '5 6 7 8 9'
     assert_equal "$(positions --all --since 2025-01-07)" '6 7 8 9'
-    assert_equal "$(positions s --since 2025-01-02 --until 2025-01-08)" '5 6'
+    assert_equal "$(positions s --since 2025-01-02 --until 2025-01-08 --no-warn removed-events)" '5 6'
     assert_equal "$(positions --all --until 2025-01-08 -r)" '6 5'
     assert_equal "$(positions --all --as-of 2025-01-03)" '0 1'
     assert_equal "$(esdb-stream version s --at 2025-01-03)" 1

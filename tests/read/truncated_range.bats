@@ -16,7 +16,7 @@ setup() {
 compact() {
     seq -f %0100.0f 3000 | esdb-append -q --lines -t Line --batch 500 other
     esdb-scavenge -q
-    run -1 grep -rl Entry "$ESDB_STORE/log"
+    run -1 env LC_ALL=C grep -rlP '(?<!")Entry' "$ESDB_STORE/log" # the record of a removal quotes the type
 }
 
 ends_at_last_entry() {

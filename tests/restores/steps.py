@@ -332,7 +332,7 @@ class RunLink(Step):
         if store.link_may_be_stuck or not store.visible(STREAMS[0]):
             return
         if not store.link_runs:
-            world.require(world.run('esdb-link', 'create', LINK, STREAMS[0], '--jq', '{data}'), 'creating a link', 0, *[9] * bool(store.removed))
+            world.require(world.run('esdb-link', 'create', LINK, STREAMS[0], '--no-archive', '--jq', '{data}'), 'creating a link', 0, *[9] * bool(store.removed))
         world.require(world.run('esdb-link', 'run', '--once'), 'running a link', 0, *[9] * bool(store.removed))
         log = read_log(world)
         new = [e for e in log.events if e.position >= store.end]
@@ -389,7 +389,8 @@ class Tail(Step):
 
     def apply(self, world: World) -> None:
         store, before = world.store, world.cursor
-        command = ('esdb-tail', *(f'{stream}*' for stream in FOLLOWED), '--cursor-file', 'cursor', '--from', 'start', '--until-end', *FIELDS)
+        command = ('esdb-tail', *(f'{stream}*' for stream in FOLLOWED), '--cursor-file', 'cursor', '--from', 'start', '--no-archive',
+                   '--until-end', *FIELDS)
         result = world.run(*command)
         world.require(result, 'a reader with a cursor file', 0, 4, 9)
         got = parse(world, result).events

@@ -32,7 +32,8 @@ expire() { esdb-archive delete -q --before 2200-01-01T00:00:00Z "$@"; }
     night
     run -9 verify old
     assert_output --partial 'old: the store no longer keeps its archives here'
-    assert_silent esdb-archive verify -q --archive old
+    run -0 esdb-archive verify -q --archive old
+    assert_output --partial '[missing-archives]'
     assert_silent verify new
     esdb-stream set --archive=old b
     assert_silent verify old

@@ -111,8 +111,8 @@ load counted
     esdb-scavenge -q --erase secret
     assert_equal "$(esdb-fold --name f)" '{"n":50}'
     esdb-scavenge -q --erase a-50
-    run -9 esdb-fold --name f
-    assert_equal "$(esdb-fold --name f --with-archive)" '{"n":49}'
+    run -9 esdb-fold --name f --no-archive
+    assert_equal "$(esdb-fold --name f)" '{"n":49}'
 }
 
 @test "--with-archive folds archived events, and notices missing ones; a partial state is not saved" {
@@ -120,8 +120,8 @@ load counted
     scavenge --archive --keep 20 a
     scavenge --archive --keep 10 a
     esdb-scavenge -q --erase a-3
-    run -9 esdb-fold a
-    run -9 esdb-fold a --no-snapshot --save-snapshot
+    run -9 esdb-fold a --no-archive
+    run -9 esdb-fold a --no-archive --no-snapshot --save-snapshot
     assert_equal "$(esdb-fold a --with-archive)" '{"n":29}'
     assert_equal "$(esdb-fold a --with-archive --upto 4)" '{"n":4}'
     assert_equal "$(esdb-fold --all --with-archive --right --reduce '. + [$event.version]' | jq -c '[.[0], .[-1]]')" '[29,0]'

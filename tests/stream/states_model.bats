@@ -13,3 +13,7 @@ load ../lib/load
         "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed "$seed" 3>&-
     done
 }
+
+@test "a projection goes on past the placeholder that a restore writes for an empty stream" {
+    "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed 23 3>&-
+}
