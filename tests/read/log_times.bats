@@ -185,7 +185,7 @@ formats() {
     lines app '2024-03-05 10:30:00 PM: suspend entry'
     doubts '' app "${window[@]}"
     assert_equal "$(grep -c '"PM:" after a time was read as the afternoon' messages)" 1
-    finds 0 app "${window[@]}" --log-time-format '%F %T'
+    finds 0 app "${window[@]}" --log-time-format '%F %T' --no-warn guessed-time
     assert_equal "$(<messages)" ''
     finds '' app "${window[@]}" --log-time-format '%F %r'
     assert_equal "$(<messages)" ''
@@ -328,7 +328,7 @@ dates_in_messages() {
 
 @test "with --log-time-only, all other lines inherit" {
     dates_in_messages
-    finds 0 app "${window[@]}" --log-time-format '%F %T'
+    finds 0 app "${window[@]}" --log-time-format '%F %T' --no-warn guessed-time
     finds '0 1 2 3 4' app "${window[@]}" "${only[@]}"
     finds '1 2 3 4' app --log-time .data --log-time .epoch_us --since -1h "${only[@]}"
     finds 1 app --grep due --parse 'due <time>' --log-time .data.time --until 2021-01-01 "${only[@]}"
