@@ -160,20 +160,19 @@ static int take_options(struct sql_cursor *c, struct esdb_error *err) {
     return rc;
 }
 
-/* The library names the option of the tools. */
-static int check_audience(struct esdb_error *err) {
-    const int rc = esdb_audience_check(err);
-    const size_t len = strlen(err->text);
-    if (rc != 0)
-        sqlite3_snprintf((int)(sizeof err->text - len), err->text + len,
-                         " (in SQL, " NO_WARN "NAME accepts a warning)");
+/* For a failure, the library names the option of the tools. */
+static int check_audience(struct sql_cursor *c) {
+    const int rc = esdb_audience_check(&c->err);
+    const size_t len = strlen(c->err.text);
+    if (rc != 0 && !c->options.is_strict)
+        sqlite3_snprintf((int)(sizeof c->err.text - len), c->err.text + len, "; SQL spells that " NO_WARN "NAME");
     return rc;
 }
 
 /* Ends a call of the library: gives the thread its previous audience back, and fails if its own refuses what it has heard. */
 static int conclude(struct sql_cursor *c, struct esdb_audience *previous, int rc) {
     if (rc >= 0)
-        rc = check_audience(&c->err);
+        rc = check_audience(c);
     esdb_audience_swap(previous);
     return report(c, rc);
 }

@@ -15,22 +15,29 @@ static void print_receipts(void *context, struct esdb_text lines) {
     cmd_print_receipts(lines);
 }
 
-static void tell(void *context, const char *text) {
-    const struct cmd_file_importer *i = context;
+/* Each look at a refused file gives its warnings again. */
+static void report_warning(struct cmd_file_importer *i, const char *text) {
+    pthread_mutex_lock(&i->reports_mutex);
+    cmd_file_report(&i->reports, 0, "%s: %s", i->path, text);
+    pthread_mutex_unlock(&i->reports_mutex);
+}
 
-    cmd_message("%s: %s", i->path, text);
+static void tell(void *context, const char *text) {
+    struct cmd_file_importer *i = context;
+    bool is_hint;
+    const bool has_label = es_warning_message(ES_WARN_UNNAMED, text, &is_hint).at != text;
+
+    if (has_label)
+        report_warning(i, text);
+    else
+        cmd_message("%s: %s", i->path, text);
 }
 
 static void show(void *context, enum es_warning w, const char *text) {
-    struct cmd_file_importer *i = context;
-
-    if (w == ES_WARN_UNNAMED) {
+    if (w == ES_WARN_UNNAMED)
         cmd_message("%s", text);
-        return;
-    }
-    pthread_mutex_lock(&i->reports_mutex);
-    cmd_file_report(&i->reports, 0, "%s: %s", i->path, text); /* each look at a refused file gives it again */
-    pthread_mutex_unlock(&i->reports_mutex);
+    else
+        report_warning(context, text);
 }
 
 void cmd_file_importer_init(struct cmd_file_importer *i, const struct cmd_append *a, esdb *db) {

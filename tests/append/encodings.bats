@@ -164,7 +164,7 @@ helpers_started() {
             "$run" -q --lines -t T --encoding windows-1252 --files "$file" --resume "f$file" "f$file"
         done
         [ "$run" != esdb-append ] || break
-        printf 'œ\n' | tee -a utf8.log >more
+        printf 'œ\n' | tee -a utf8.log >"more"
         iconv -f UTF-8 -t UTF-16BE more >>be.log
         iconv -f UTF-8 -t UTF-16LE more >>le.log
         { iconv -f UTF-8 -t CP1252 more && head -n 1 western.log | tr -d '\201\215\217\220\235'; } >added

@@ -176,7 +176,7 @@ ledger() {
     printf '{"event_type":"T","epoch_us":%s000000,"data":{"n":%s,"at":%s}}\n' \
         1700000000 100 1700000000 1700000010 -90 1700000010 1700000020 5 1700000020 | esdb-append -q --preserve account-a
     put other '{"n":1}'
-    esdb-scavenge -q --no-require-snapshot --before-version 2 "$@" account-a
+    esdb-scavenge -q --no-require-snapshot --before-version 2 account-a
 }
 
 @test "a fold without snapshots is refused if its range reaches events that retention has removed" {

@@ -71,8 +71,8 @@ sql() {
     [ "$(esdb-stream info account --json | jq .last_version)" = 9 ]
     esdb-append -q --skip-known log <payments
     esdb-append -q --idempotent --event-id single -t Paid --no-data account
-    one_more >more
-    esdb-append -q --idempotent account <more
+    one_more >another
+    esdb-append -q --idempotent account <another
     jq -c 'del(.event_id)' payments | esdb-append -q --source job:1 account
 }
 
