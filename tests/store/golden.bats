@@ -169,15 +169,26 @@ loaded() {
 @test "damaged: bytes after the frame that closes a segment" { golden after-roll; }
 @test "damaged: versions of a stream jump" { golden version-gap; }
 
+# The answers were stored when a read took what was left in the log, and a fold took the snapshot of any program.
+answers_with_first_defaults() (
+    esdb-read() {
+        [[ " $* " == *" --with-archive "* ]] || set -- --no-archive "$@"
+        command esdb-read --no-warn removed-events "$@"
+    }
+    esdb-fold() { command esdb-fold --keep-state=program "$@"; }
+    export -f esdb-read esdb-fold
+    "$GOLDEN/release-0.1.0/answers"
+)
+
 @test "a store of release 0.1.0 opens whole and unchanged, before and after an append" {
     cp -R "$GOLDEN/release-0.1.0/shop" store
     sums log/ >before
     export ESDB_STORE=$PWD/store
-    "$GOLDEN/release-0.1.0/answers" | diff "$GOLDEN/release-0.1.0/expected.answers" -
+    answers_with_first_defaults | diff "$GOLDEN/release-0.1.0/expected.answers" -
     sums log/ | grep -v '\.live$' | diff before -
     echo '{"event_type":"T"}' | esdb-append -q new
     [ "$(find store/quarantine -type f | wc -l)" -eq 1 ] # its last append never ended
-    "$GOLDEN/release-0.1.0/answers" | grep -A 1 '^== esdb-read [a-z]' |
+    answers_with_first_defaults | grep -A 1 '^== esdb-read [a-z]' |
         diff <(grep -A 1 '^== esdb-read [a-z]' "$GOLDEN/release-0.1.0/expected.answers") -
     run -0 esdb-verify -q
 }
