@@ -59,16 +59,34 @@ static struct es_file *find_other(const struct es_look *look, const struct es_fi
     return NULL;
 }
 
-/* Each file of a log may begin with the same line or header, and a quiet log is rotated with nothing else in it. */
-static bool has_only_first_line(const struct es_look *look, struct es_file *f) {
+static const struct es_checkpoints *checkpoints_of(const struct es_look *look, struct es_file *f) {
     if (!f->start.is_known)
         look->reader.scan(look->reader.context, f, NULL, 0, FIRST_LINES_BYTES);
-    return f->start.is_whole && f->start.text.lines <= (look->header_lines > 1 ? look->header_lines : 1);
+    return &f->start.text.checkpoints;
 }
 
-static bool share_only_first_line(const struct es_look *look, struct es_file *f, struct es_file *other) {
+/* Each file of a log may begin with the same lines, and a quiet log is rotated with nothing else in it. Those are its first line or
+ * its header, or any lines after which a known file went on otherwise than the longer one. */
+static bool has_only_greeting(const struct es_look *look, struct es_file *f, struct es_file *longer) {
+    const struct es_checkpoints *own = checkpoints_of(look, f);
+
+    if (!f->start.is_whole)
+        return false;
+    if (f->start.text.lines <= (look->header_lines > 1 ? look->header_lines : 1))
+        return true;
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_checkpoints *known = &look->records->at[k].text.checkpoints;
+
+        if (known->count > own->count && es_checkpoints_agree(known, own) &&
+            !es_checkpoints_agree(known, checkpoints_of(look, longer)))
+            return true;
+    }
+    return false;
+}
+
+static bool share_only_greeting(const struct es_look *look, struct es_file *f, struct es_file *other) {
     return other && other->series == f->series && !es_path_is_backup_of(f->path, other->path) &&
-           (has_only_first_line(look, f) || has_only_first_line(look, other));
+           (has_only_greeting(look, f, other) || has_only_greeting(look, other, f));
 }
 
 static bool is_path_taken(const struct es_look *look, const char *path) {
@@ -102,7 +120,7 @@ void cmd_find_repeated_files(const struct es_look *look) {
             continue;
         struct es_file *other = f->doubt == ES_DOUBT_SEPARATE ? find_other(look, f) : NULL;
 
-        if (f->doubt == ES_DOUBT_REPEATS ? only_begins_like_other_log(look, f) : share_only_first_line(look, f, other))
+        if (f->doubt == ES_DOUBT_REPEATS ? only_begins_like_other_log(look, f) : share_only_greeting(look, f, other))
             continue;
         if (!begins_at_first_byte(look, f) && other && begins_at_first_byte(look, other)) {
             f->doubt = ES_DOUBT_NONE;

@@ -180,3 +180,15 @@ BANNER=('Server 2.1' 'Copyright Example Ltd' 'listening on port 80')
     import_all
     has started a started b
 }
+
+@test "a log that had nothing but its greeting for a day is copied and truncated" {
+    local day greeting=(starting configured listening)
+    for day in 1 2 3; do
+        write "${greeting[@]}"
+        [ $day = 2 ] || write "$day a" "$day b" "$day c"
+        import_all
+        cp logs/app.log logs/app.log-2027010$day
+        : >logs/app.log
+    done
+    assert_equal "$(esdb-read app -R --jq .data)" "$(cat written)"
+}
