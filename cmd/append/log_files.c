@@ -260,6 +260,7 @@ static bool measure_reserve(const struct cmd_log_reader *r) {
 
     if (unit < 0)
         cmd_log_exit(r->log, &err);
+    assert(unit > 0);
     while (end % (unsigned)unit != 0 && end < status->size)
         end++;
     status->reserved = status->size - end;

@@ -472,8 +472,10 @@ static void add_failure(uint32_t i) {
 }
 
 static void add_mixed_types(uint32_t i) {
+    const char kind = (char)('0' + mixed_types.kind);
+
     verdicts[i] |= ES_JQ_HAS_MIXED_TYPES;
-    add_bytes(&reasons, &(char){(char)('0' + mixed_types.kind)}, 1);
+    add_bytes(&reasons, &kind, 1);
     for (const char *at = mixed_types.beginning; *at; at++)
         add_bytes(&reasons, (unsigned char)*at < ' ' ? " " : at, 1);
     add_bytes(&reasons, "\n", 1);

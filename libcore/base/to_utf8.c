@@ -160,7 +160,7 @@ static int note_rejected(struct es_converter *c, struct es_buffer *out, size_t f
     size_t to = from;
 
     while (from < out->len) {
-        const char *at = out->chars + from, *sign = memchr(at, ES_ICONV_REJECTED, out->len - from);
+        const char *at = out->chars + from, *sign = memchr(at, (unsigned char)ES_ICONV_REJECTED, out->len - from);
         size_t len = sign ? (size_t)(sign - at) : out->len - from;
 
         memmove(out->chars + to, at, len);

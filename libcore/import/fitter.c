@@ -39,7 +39,7 @@ static int remove_known(struct es_fitter *fit, esdb *db, struct es_frame *frame,
 
     if (rc == 0) /* after the log, from which a scavenge may be moving events */
         rc = es_archived_ids_mark(&fit->archived, db, frame->batch, frame->flags, is_known, err);
-    if (rc == 0 && memchr(is_known, true, before)) {
+    if (rc == 0 && memchr(is_known, 1, before)) {
         es_frame_remove(frame, is_known);
         date_progress_record(fit, frame);
     }

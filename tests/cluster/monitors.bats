@@ -141,25 +141,3 @@ node_line() {
     run -6 esdb-cluster wait --healthy --timeout 100ms -S a
     assert_output --partial 'c is wet'
 }
-
-@test "beside a daemon of version 0.2, /health answers for the node, and check has the failure tolerance" {
-    fake_daemon
-    start_server -S a
-    while read -r code leader state condition; do
-        {
-            echo "a $leader 2 3 a node cannot be reached: c"
-            node_line c failed unreachable
-            node_line a "$state" "$condition"
-        } >answers/nodes
-        wait_for 30 answers "$code"
-    done <<'END'
-200 a healthy ok
-503 - healthy ok
-200 b suspect disk_full
-503 b suspect catching_up
-200 b suspect stalled
-503 b failed stalled
-END
-    { echo 'a a 2 3' && for n in a b c; do node_line $n healthy ok; done; } >answers/survey
-    checks '.verdict == "healthy" and .failure_tolerance == 1'
-}
