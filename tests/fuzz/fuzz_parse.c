@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check(const struct es_parser *p, struct esdb_event e, struct esdb_text quoted) {
+static void check(struct es_parser *p, struct esdb_event e, struct esdb_text quoted) {
     struct es_parsed room = {0};
     struct fmt_json_value value;
     struct fmt_json_error wrong;
