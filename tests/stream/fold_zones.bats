@@ -68,7 +68,7 @@ gives() {
 }
 
 @test "the states of 1.5 get the zone in which they are next saved" {
-    needs_release 1.5.0 esdb-fold
+    needs_release 1.5.0 esdb-fold esdb-jq
     put
     TZ=$BERLIN "$OLD/esdb-fold" a --reduce "$HOURS" --save-snapshot
     TZ=$BERLIN "$OLD/esdb-fold" a --reduce "$HOURS" --name p
