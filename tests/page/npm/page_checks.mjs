@@ -465,7 +465,9 @@ test('members of the data are columns and are counted, times may be relative, an
   await page.activate('.values .chip');
   await page.shows(POSITIONS, ['2', '1']);
   await page.enter('[name=search]', '.status = 200');
-  await page.shows('.warnings', /^(?=.*write ==)(?=.*write \.data\.status)/);
+  await page.shows('.warnings', /write ==/);
+  await page.enter('[name=search]', '.status == 200');
+  await page.shows('.warnings', /write \.data\.status/);
   await page.enter('[name=search]', '.data.count < 10');
   await page.shows('.warnings', /\.data\.count is missing in 1 of the newest 2/);
   await page.shows('.values .chip', ['200 2']);
