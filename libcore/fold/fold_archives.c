@@ -28,12 +28,14 @@ static bool needs_truncated_version(const esdb_fold *f, esdb *db, const struct e
     return false;
 }
 
-/* Returns ESDB_EINCOMPLETE if the range has such events. Those of the past may also have left the log at a later time. */
+/* Returns ESDB_EINCOMPLETE if the range has such events, or damage may hide that. Those of the past may also have left the log at a later time. */
 static int find_removed(const esdb_fold *f, esdb *db, const struct esdb_query *q, bool only_archived,
                         struct esdb_error *what) {
     struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = only_archived};
     struct esdb_query today = *q;
     const int rc = es_range_check(db, q, &check, what);
+    if (rc == 0 && check.has_met_damage)
+        return ESDB_EINCOMPLETE;
     if (rc != 0 || !is_of_past(f))
         return rc;
     today.to_position = MIN(q->to_position, q->as_of);

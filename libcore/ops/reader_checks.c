@@ -156,6 +156,8 @@ static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archi
                        struct esdb_error *why) {
     int rc = es_range_check(db, q, check, why);
 
+    if (rc == 0 && check->only_archived && !check->opens_no_archives && check->has_met_damage)
+        return es_fail(why, ESDB_EINCOMPLETE, "a damaged record may be that of archived events");
     if (rc != 0 || !archive || check->reason != ESDB_LACK_REMOVED)
         return rc;
     rc = es_archive_check_deleted(archive, q, &(struct es_needed_versions){0}, why);

@@ -100,7 +100,7 @@ static struct esdb_query tombstones_query(const struct esdb_query *range, const 
 
 static int each_record_since(esdb *db, struct esdb_query records, uint64_t since_us,
                              int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err),
-                             void *context, struct esdb_error *err) {
+                             void *context, bool *has_met_damage, struct esdb_error *err) {
     esdb_cursor *c = NULL;
     records.since_us = since_us;
     int rc = esdb_cursor_resume(db, &records, NULL, 0, &c, err);
@@ -108,6 +108,7 @@ static int each_record_since(esdb *db, struct esdb_query records, uint64_t since
         struct esdb_error why = {0};
         struct esdb_event e;
         rc = esdb_cursor_next(c, &e, &why);
+        *has_met_damage |= rc == ESDB_ECORRUPT;
         if (rc == 0)
             rc = fn(context, &e, err);
         else if (rc == ESDB_ECORRUPT)
@@ -123,7 +124,7 @@ int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombs
                             int (*fn)(void *context, const struct esdb_event *e, struct esdb_error *err), void *context,
                             struct esdb_error *err) {
     const struct esdb_text type = fmt_text(fmt_tombstone_type(kind));
-    return each_record_since(db, tombstones_query(q, &type), q->since_us, fn, context, err);
+    return each_record_since(db, tombstones_query(q, &type), q->since_us, fn, context, &(bool){false}, err);
 }
 
 static bool ends_before_range(const struct esdb_event *truncation, const struct esdb_query *q) {
@@ -288,8 +289,9 @@ static int search_truncations(struct search *s, struct esdb_error *err) {
     records.since_us = s->range.since_us;
     if (!narrow_to_named(s, &records, &memory, &list))
         narrow_to_selected(s, &records, &memory, &list);
-    const int rc =
-        records.stream_count > 0 ? each_record_since(s->db, records, s->range.since_us, check_record, s, err) : 0;
+    const int rc = records.stream_count > 0 ? each_record_since(s->db, records, s->range.since_us, check_record, s,
+                                                                &s->check->has_met_damage, err)
+                                            : 0;
     es_buffer_release(&list);
     es_pool_release(&memory);
     return rc;
