@@ -13,6 +13,7 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -306,6 +307,14 @@ static bool is_one_remaining_event(esdb *db, const struct esdb_query *q) {
     return q->from_position == q->to_position && has_at_least(db, &one, 1);
 }
 
+/* Any place outside the store is recorded in "$archives". */
+static bool has_ever_archived(esdb *db) {
+    int64_t version = -1;
+    return es_fstatat(db->dir, "archive", &(struct stat){0}) == 0 ||
+           (es_stream_version_before(db, FMT_TEXT(FMT_ARCHIVES_STREAM), UINT64_MAX, &version, NULL) == 0 &&
+            version >= 0);
+}
+
 static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_check *check, struct esdb_error *err) {
     struct search s = {.db = db, .check = check, .types = {.db = db, .query = q}, .range = *q};
     struct esdb_error why = {0};
@@ -325,6 +334,7 @@ static int check_removed(esdb *db, const struct esdb_query *q, struct es_range_c
     if (rc < 0)
         return rc;
     rc = search_truncations(&s, &why);
+    check->has_met_damage = check->has_met_damage && has_ever_archived(db);
     rc = rc == ESDB_EINCOMPLETE && is_one_remaining_event(db, q) ? 0 : es_pass_on(err, rc, &why);
     es_buffer_release(&s.deletions);
     es_selected_types_release(&s.types);
