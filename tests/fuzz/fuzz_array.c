@@ -75,9 +75,12 @@ static void check_skipping(enum esdb_import_form form, const char *text, size_t 
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    const char *text = (const char *)data;
+    const char *text = (const char *)data, *marked = NULL;
 
     if (size == 0 || fmt_container((struct esdb_text){text, size}))
+        return 0;
+    fmt_marked_encoding((struct esdb_text){text, size}, true, &marked);
+    if (marked) /* it would start a helper */
         return 0;
     check(ESDB_IMPORT_JSON, text, size);
     check(ESDB_IMPORT_VALUES, text, size);
