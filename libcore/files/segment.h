@@ -38,6 +38,8 @@ struct es_segment {
     const char *next_wrong;    /* NULL, or why the next segment does not continue it */
     uint32_t index_generation; /* counts the indexes opened so far: results found in one are invalid in another */
     struct es_table index;
+    struct fmt_table_cursor last_found; /* of es_index_stream() */
+    uint32_t last_found_generation;
     struct es_table
         *spoiled; /* an index file that turned out to be damaged, into which callers may still have pointers; or NULL */
 };

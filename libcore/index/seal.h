@@ -28,8 +28,10 @@ struct es_stream_slot {
     uint32_t first_posting; /* number of the first posting */
 };
 
-/* Finds a stream. ESDB_ENOTFOUND: the segment has no readable event of it. */
-int es_index_stream(const struct fmt_table *t, struct esdb_text stream, struct es_stream_slot *out);
+/* Finds a stream. ESDB_ENOTFOUND: the segment has no readable event of it. `previous` may be NULL. Otherwise it is all zero, or
+ * as the last call for this table has left it, and spares the search if streams are asked for in the order of their names. */
+int es_index_stream(const struct fmt_table *t, struct esdb_text stream, struct fmt_table_cursor *previous,
+                    struct es_stream_slot *out);
 
 /* Decodes the value of a key of the section STREAMS. */
 int es_stream_slot_decode(struct esdb_text value, struct es_stream_slot *out);
@@ -48,8 +50,8 @@ int es_index_postings(const struct fmt_table *t, uint32_t first, uint64_t count,
 #define ES_OFFSET_REMOVED (FMT_EVENT_REMOVED * 8)
 int es_index_offset(const struct fmt_table *t, uint32_t ordinal, uint64_t *offset);
 
-/* If the index of a merged segment leaves out that ordinal, returns the last one of its gap, or with `reverse` the first.
- * Otherwise returns the ordinal itself. */
+/* If retention has removed that event, returns the farthest ordinal after it, or with `reverse` before it, up to which it is
+ * cheap to tell that all are removed. Otherwise returns the ordinal itself. */
 uint32_t es_index_gap_end(const struct fmt_table *t, uint32_t ordinal, bool reverse);
 
 struct es_frame_place {

@@ -1,6 +1,7 @@
 #include "libcore/index/seal.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "format/bytes.h"
 /* Reads entry i of a section with this type and entry size. A table without this section is damaged, or of another
@@ -24,17 +25,20 @@ int es_stream_slot_decode(struct esdb_text value, struct es_stream_slot *out) {
     return 0;
 }
 
-int es_index_stream(const struct fmt_table *t, struct esdb_text stream, struct es_stream_slot *out) {
+int es_index_stream(const struct fmt_table *t, struct esdb_text stream, struct fmt_table_cursor *previous,
+                    struct es_stream_slot *out) {
+    struct fmt_table_cursor unused = {0}, *c = previous ? previous : &unused;
+    if (c->table && fmt_table_next(c) == 0 && fmt_text_equal(c->key, stream))
+        return es_stream_slot_decode(c->value, out);
     const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_STREAMS);
-    struct fmt_table_cursor c;
-    if (t->header.kind != FMT_TABLE_SEGMENT || !s)
-        return ESDB_ECORRUPT;
-    int rc = fmt_table_seek(&c, t, s, stream);
+    const int rc = t->header.kind == FMT_TABLE_SEGMENT && s ? fmt_table_seek(c, t, s, stream) : -1;
+    if (rc != 0 || c->table->source) /* a block that was read may be gone by the next call */
+        c->table = NULL;
     if (rc < 0)
         return ESDB_ECORRUPT;
-    if (rc > 0 || !fmt_text_equal(c.key, stream))
+    if (rc > 0 || !fmt_text_equal(c->key, stream))
         return ESDB_ENOTFOUND;
-    return es_stream_slot_decode(c.value, out);
+    return es_stream_slot_decode(c->value, out);
 }
 
 int es_index_posting(const struct fmt_table *t, uint32_t i, struct es_event_place *out) {
@@ -93,10 +97,32 @@ static int kept_offset(const struct fmt_table *t, uint32_t ordinal, uint64_t *of
     return 0;
 }
 
+/* Follows removed events as far as one block of EVENTS lists them. */
+static uint32_t listed_gap_end(const struct fmt_table *t, uint32_t ordinal, bool reverse) {
+    const uint64_t per_block = FMT_BLOCK_PAYLOAD / 4, first = ordinal - ordinal % per_block;
+    const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_EVENTS);
+    const unsigned char *at;
+    if (!s || ordinal >= s->entry_count)
+        return ordinal;
+    const uint64_t last = MIN(first + per_block, s->entry_count) - 1;
+    if (entry(t, FMT_SECTION_EVENTS, 4, last, &at) != 0) /* then the block has the earlier ones too */
+        return ordinal;
+    const int step = reverse ? -1 : 1;
+    at -= (last - ordinal) * 4;
+    for (; fmt_get32(at) == FMT_EVENT_REMOVED && ordinal != (reverse ? first : last); at += step * 4) {
+        if (fmt_get32(at + step * 4) != FMT_EVENT_REMOVED)
+            break;
+        ordinal += (uint32_t)step;
+    }
+    return ordinal;
+}
+
 uint32_t es_index_gap_end(const struct fmt_table *t, uint32_t ordinal, bool reverse) {
     struct es_event_place last;
     uint32_t next;
-    if (!fmt_table_find(t, FMT_SECTION_KEPT) || find_kept(t, ordinal, &last, &next) < 0 || last.ordinal == ordinal)
+    if (!fmt_table_find(t, FMT_SECTION_KEPT))
+        return listed_gap_end(t, ordinal, reverse);
+    if (find_kept(t, ordinal, &last, &next) < 0 || last.ordinal == ordinal)
         return ordinal;
     return reverse ? last.ordinal + 1 : next - 1;
 }
@@ -175,19 +201,25 @@ static int first_key(const struct fmt_table *t, uint64_t count, uint32_t wanted,
 int es_index_keys(const struct fmt_table *t, uint64_t hash, uint64_t events, uint64_t most,
                   struct es_buffer *ordinals) {
     const struct fmt_section *s = fmt_table_find(t, FMT_SECTION_KEYS);
-    uint32_t wanted = (uint32_t)(hash >> 32), found, ordinal;
+    const uint64_t per_block = FMT_BLOCK_PAYLOAD / 8;
+    const uint32_t wanted = (uint32_t)(hash >> 32);
     uint64_t i;
     if (!s || s->entry_size != 8 || first_key(t, s->entry_count, wanted, &i) < 0)
         return ESDB_ECORRUPT;
-    for (; i < s->entry_count; i++) {
-        if (key_at(t, i, &found, &ordinal) < 0)
+    while (i < s->entry_count) {
+        const uint64_t last = MIN((i / per_block + 1) * per_block, s->entry_count) - 1;
+        const unsigned char *at;
+        if (entry(t, FMT_SECTION_KEYS, 8, last, &at) != 0) /* then the block has the earlier ones too */
             return ESDB_ECORRUPT;
-        if (found != wanted)
-            break;
-        if (most-- == 0)
-            return ESDB_END;
-        if (ordinal < events && es_buffer_add(ordinals, &ordinal, sizeof ordinal) < 0)
-            return -ENOMEM;
+        for (at -= (last - i) * 8; i <= last; i++, at += 8) {
+            const uint32_t ordinal = fmt_get32(at + 4);
+            if (fmt_get32(at) != wanted)
+                return 0;
+            if (most-- == 0)
+                return ESDB_END;
+            if (ordinal < events && es_buffer_add(ordinals, &ordinal, sizeof ordinal) < 0)
+                return -ENOMEM;
+        }
     }
     return 0;
 }

@@ -97,8 +97,12 @@ static int find_live(struct es_view *v, struct esdb_text stream, struct es_view_
 }
 
 static int find_in_table(struct es_view *v, struct esdb_text stream, struct es_view_stream *out) {
+    struct es_segment *s = v->seg;
     struct es_stream_slot slot;
-    int rc = es_index_stream(table(v), stream, &slot);
+    if (s->last_found_generation != s->index_generation)
+        s->last_found = (struct fmt_table_cursor){0};
+    s->last_found_generation = s->index_generation;
+    int rc = es_index_stream(table(v), stream, &s->last_found, &slot);
     if (rc < 0)
         return rc;
     out->first_posting = slot.first_posting;

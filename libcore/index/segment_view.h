@@ -63,8 +63,8 @@ int es_view_offset(struct es_view *v, uint32_t ordinal, uint64_t *offset, struct
 
 /* Lets a loop over ordinals skip what was removed: es_index_gap_end(). */
 static inline uint64_t es_view_gap_end(const struct es_view *v, uint64_t ordinal, bool reverse) {
-    return fmt_is_merged(&v->seg->header) ? es_index_gap_end(&v->seg->index.table, (uint32_t)ordinal, reverse)
-                                          : ordinal;
+    return v->seg->header.rewritten_us != 0 ? es_index_gap_end(&v->seg->index.table, (uint32_t)ordinal, reverse)
+                                            : ordinal;
 }
 
 /* Finds the offset of the header of the frame that contains the event. */

@@ -85,7 +85,7 @@ static void index_it(const unsigned char *base, size_t size) {
         uint32_t bad;
         assert(!fmt_table_open(&t, image.at, image.len));
         assert(!fmt_table_verify(&t, &bad));
-        (void)es_index_stream(&t, (struct esdb_text){"a", 1}, &slot);
+        (void)es_index_stream(&t, (struct esdb_text){"a", 1}, NULL, &slot);
         for (uint32_t i = 0; i < 8; i++) {
             uint64_t offset = 0;
             if (es_index_offset(&t, i, &offset) == 0)

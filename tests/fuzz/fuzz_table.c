@@ -30,7 +30,7 @@ static void ask_as_segment(const struct fmt_table *t) {
     struct es_index_damage damage;
     struct es_event_place posting;
     uint64_t offset;
-    if (es_index_stream(t, (struct esdb_text){"a", 1}, &slot) == 0)
+    if (es_index_stream(t, (struct esdb_text){"a", 1}, NULL, &slot) == 0)
         es_index_posting(t, slot.first_posting, &posting);
     es_index_offset(t, 1, &offset);
     es_index_frame_of(t, 5, &place);

@@ -129,7 +129,7 @@ static void add_segment(struct world *w, size_t events) {
         struct es_stream_slot slot;
         if (w->events[n][stream] == 0)
             continue;
-        assert_int_equal(es_index_stream(&w->spare[n].table, text_of(stream_name(stream)), &slot), 0);
+        assert_int_equal(es_index_stream(&w->spare[n].table, text_of(stream_name(stream)), NULL, &slot), 0);
         w->first_posting[n][stream] = slot.first_posting;
     }
     w->end = s.next.index;

@@ -92,9 +92,10 @@ static void make_sample(struct sample *x, uint32_t streams, const char *prefix) 
 
 static void check_streams(const struct sample *x, const struct fmt_table *t) {
     struct es_stream_slot slot;
+    struct fmt_table_cursor previous = {0};
     char name[64];
     for (uint32_t k = 0; k < x->streams; k++) {
-        int rc = es_index_stream(t, sample_name(x, k, name), &slot);
+        int rc = es_index_stream(t, sample_name(x, k, name), &previous, &slot);
         assert_int_equal(rc, x->versions[k] ? 0 : ESDB_ENOTFOUND);
         assert_int_equal(rc == 0 ? slot.count : 0, x->versions[k]);
         for (uint32_t i = 0; i < x->versions[k]; i++) {
@@ -107,7 +108,7 @@ static void check_streams(const struct sample *x, const struct fmt_table *t) {
             assert_int_equal(offset, (uint64_t)posting.offset8 * 8);
         }
     }
-    assert_int_equal(es_index_stream(t, text_of("no such stream"), &slot), ESDB_ENOTFOUND);
+    assert_int_equal(es_index_stream(t, text_of("no such stream"), NULL, &slot), ESDB_ENOTFOUND);
 }
 
 static uint64_t id_hash(const char *id) {
@@ -175,7 +176,7 @@ static void a_segment_without_events_has_an_index(void **state) {
         for (int i = 0; i < frames; i++)
             test_segment_frame(&s);
         index_of(&s, &t);
-        assert_int_equal(es_index_stream(&t.table, text_of("a"), &slot), ESDB_ENOTFOUND);
+        assert_int_equal(es_index_stream(&t.table, text_of("a"), NULL, &slot), ESDB_ENOTFOUND);
         assert_int_equal(es_index_frame(&t.table, 0, &place), frames ? 0 : ESDB_ENOTFOUND);
         assert_int_equal(es_index_keys(&t.table, 0, UINT64_MAX, UINT64_MAX, &found), 0);
         assert_int_equal(found.len, 0);
@@ -204,7 +205,7 @@ static void positions_in_a_hole_are_not_readable(void **state) {
     assert_int_equal(t.table.header.end_position, 14);
     assert_int_equal(t.table.header.last_index, 6);
     assert_int_equal(t.table.header.last_checksum, 0x1234567);
-    assert_int_equal(es_index_stream(&t.table, text_of("a"), &slot), 0);
+    assert_int_equal(es_index_stream(&t.table, text_of("a"), NULL, &slot), 0);
     assert_int_equal(slot.first_version, 0);
     assert_int_equal(slot.count, 2);
     assert_int_equal(es_index_posting(&t.table, slot.first_posting + 1, &posting), 0);
@@ -212,6 +213,8 @@ static void positions_in_a_hole_are_not_readable(void **state) {
     for (uint32_t i = 0; i < 14; i++) {
         assert_int_equal(es_index_offset(&t.table, i, &offset), 0);
         assert_int_equal(offset, i == 0 ? 240 : i == 11 ? offset : ES_OFFSET_REMOVED);
+        assert_int_equal(es_index_gap_end(&t.table, i, false), i == 0 || i == 11 ? i : i < 11 ? 10 : 13);
+        assert_int_equal(es_index_gap_end(&t.table, i, true), i == 0 || i == 11 ? i : i < 11 ? 1 : 12);
     }
     assert_int_equal(es_index_damage(&t.table, 0, &damage), ESDB_END);
     es_table_close(&t);
