@@ -110,6 +110,7 @@ struct answer {
     bool count_only, any, exit_status;
     bool ranks_events; /* --top without groups */
     bool no_pager;
+    struct es_read_purpose purpose;
     esdb_archive *archive; /* NULL: the read needs none */
     esdb_tally *tally;     /* --count-by and statistics; owned */
     struct cmd_progress progress;
@@ -338,10 +339,6 @@ static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_curs
     es_cursor_use_threads(stored, a->threads, purpose, subject);
 }
 
-static struct es_read_purpose purpose_of(const struct answer *a) {
-    return (struct es_read_purpose){.decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only};
-}
-
 /* Adds the archived events, if the read needs any. The position at the time of --as-of may be among removed events. */
 static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, esdb_cursor *stored,
                        esdb_archive_cursor **out, struct esdb_error *err) {
@@ -350,7 +347,8 @@ static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, e
 
     if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
         then.until_us = as_of_us;
-    int rc = a->archive ? 0 : cmd_archive_open_if_needed(db, q, purpose_of(a), &a->archive, err);
+    a->purpose = (struct es_read_purpose){.decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only};
+    int rc = a->archive ? 0 : cmd_archive_open_if_needed(db, q, &a->purpose, &a->archive, err);
     then.flags |= ESDB_ON_DEMAND;
     return rc == 0 && a->archive ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
 }
@@ -374,7 +372,7 @@ static bool can_continue(int rc, const struct esdb_query *q) {
 static bool lacks_events(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool needs_all = cmd_has("since") || cmd_has("from") || cmd_has("versions") || cmd_seen_is_given();
 
-    return needs_all && es_check_missing_events(db, q, purpose_of(a), a->archive) != 0;
+    return needs_all && es_check_missing_events(db, q, a->purpose, a->archive) != 0;
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {

@@ -18,7 +18,7 @@ bool cmd_selects_any_event(esdb *db, const struct esdb_query *q) {
 
     on_demand.flags |= ESDB_ON_DEMAND;
     if (rc == 0)
-        rc = cmd_archive_open_if_needed(db, q, (struct es_read_purpose){.only_counts = true}, &archive, &err);
+        rc = cmd_archive_open_if_needed(db, q, &(struct es_read_purpose){.only_counts = true}, &archive, &err);
     if (archive)
         rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, &err);
     if (rc == 0)

@@ -15,8 +15,10 @@
 #include "libcore/filter/union.h"
 #include "libcore/fold/fold.h"
 #include "libcore/index/replaced_files.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/schema/schema_compare.h"
 #include "libcore/store/range_check.h"
@@ -177,25 +179,55 @@ static bool ends_after_tombstones(esdb *db, const struct esdb_query *q) {
     return is_settled(db, NULL, &newest, (struct es_read_purpose){.only_counts = true});
 }
 
+static bool is_surely_visible(esdb *db, const struct esdb_event *e, uint64_t tombstones_end) {
+    struct es_stream_tombstones now;
+
+    if (e->position >= tombstones_end)
+        return true;
+    return !fmt_is_system(e->stream_id) && es_tombstones_of(db, e->stream_id, UINT64_MAX, &now, NULL) == 0 &&
+           e->version >= now.first_version && !es_tombstones_in_ranges(now.erased, e->version);
+}
+
+/* Ends the range of a short read backwards at its last event, if the log surely fills its limit. This asks for the tombstones
+ * of those few events, because loading all of them takes most of the time of such a read. */
+static void narrow_to_newest(esdb *db, struct esdb_query *q) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    struct esdb_query newest = *q;
+    struct esdb_event e;
+    esdb_cursor *cursor = NULL;
+    uint64_t end = UINT64_MAX, left = q->limit;
+
+    newest.flags |= ES_WITH_HIDDEN;
+    if ((!es_head_tombstones(db, 0, &end) || end > q->from_position) &&
+        esdb_cursor_resume(db, &newest, NULL, 0, &cursor, NULL) == 0) {
+        while (esdb_cursor_next(cursor, &e, NULL) == 0 && is_surely_visible(db, &e, end))
+            if (--left == 0)
+                q->from_position = e.position;
+    }
+    esdb_cursor_close(cursor);
+    es_audience_swap(user);
+}
+
 /* The newest event is the right one without the oldest. Only a short read, or a range that lacks events, pays for a second read. */
-static int check_answer(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
-                        struct es_range_check check, struct esdb_error *why) {
-    const bool asks_of_removals = check.reason == ESDB_LACK_REMOVED;
-    const bool is_short = q->limit <= SHORT_READ && !esdb_query_has_filter(q);
-    struct esdb_query covered = *q;
+static int check_answer(esdb *db, const struct esdb_query *query, struct es_read_purpose purpose, esdb_archive *archive,
+                        struct es_range_check *check, struct esdb_error *why) {
+    const bool asks_of_removals = check->reason == ESDB_LACK_REMOVED;
+    const bool is_short = query->limit <= SHORT_READ && !esdb_query_has_filter(query);
+    struct esdb_query q = *query;
 
-    if (asks_of_removals && is_short && ends_after_tombstones(db, q))
-        return 0;
+    if (asks_of_removals && is_short && q.flags & ESDB_REVERSE && q.as_of == UINT64_MAX)
+        narrow_to_newest(db, &q);
 
-    const int rc = check_range(db, q, archive, &check, why);
+    const int rc = check_range(db, &q, archive, check, why);
+    struct esdb_query covered = q;
 
-    if (rc == 0 || (asks_of_removals && !is_short && ends_after_tombstones(db, q)) ||
+    if (rc == 0 || (asks_of_removals && !is_short && ends_after_tombstones(db, &q)) ||
         is_settled(db, archive, &covered, purpose))
         return 0;
-    if (covered.from_position == q->from_position && covered.to_position == q->to_position)
+    if (covered.from_position == q.from_position && covered.to_position == q.to_position)
         return rc;
     *why = (struct esdb_error){0};
-    return check_range(db, &covered, archive, &check, why);
+    return check_range(db, &covered, archive, check, why);
 }
 
 static const struct es_range_check archived_events = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
@@ -216,11 +248,15 @@ static bool may_inherit_from_archives(esdb *db, const struct esdb_query *q) {
 }
 
 /* What was archived after as_of is read from the log, until compaction removes it there. */
-bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose) {
+bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose) {
+    struct es_range_check check = archived_events;
     struct esdb_error why = {0};
 
-    return may_inherit_from_archives(db, q) || check_answer(db, q, purpose, NULL, archived_events, &why) != 0 ||
-           (q->limit > 0 && esdb_past_is_whole(db, q, NULL) == 1);
+    if (may_inherit_from_archives(db, q) || check_answer(db, q, *purpose, NULL, &check, &why) != 0 ||
+        (q->limit > 0 && esdb_past_is_whole(db, q, NULL) == 1))
+        return true;
+    purpose->is_whole = !check.has_met_removal;
+    return false;
 }
 
 static const char *advise_range(const struct esdb_query *q, struct es_read_purpose purpose, enum es_warning w) {
@@ -234,9 +270,9 @@ static const char *advise_range(const struct esdb_query *q, struct es_read_purpo
 static int fail_on_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
                         enum esdb_lack reason) {
     const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
-    const struct es_range_check check = {.reason = reason, .reads_archives = true, .opens_no_archives = !archive};
+    struct es_range_check check = {.reason = reason, .reads_archives = true, .opens_no_archives = !archive};
     struct esdb_error why = {0};
-    const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, check, &why);
+    const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, &check, &why);
 
     if (rc == ESDB_EINCOMPLETE)
         return es_failure(w, "%s (%s)", why.text, advise_range(q, purpose, w));
@@ -250,7 +286,7 @@ int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read
     at_once.step_max = 0;
 
     const int lost = fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_LOST);
-    const int removed = fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_REMOVED);
+    const int removed = purpose.is_whole ? 0 : fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_REMOVED);
 
     return lost != 0 ? lost : removed;
 }
@@ -258,7 +294,7 @@ int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read
 int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
                             struct esdb_error *err) {
     const struct es_read_purpose lists = {0};
-    const struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .opens_no_archives = true};
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .opens_no_archives = true};
     const bool takes_last = start.last < UINT64_MAX;
     struct esdb_query range = *q;
     struct esdb_error why = {0};
@@ -274,7 +310,7 @@ int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_foll
         range.from_position = MAX(q->from_position, start.position);
     }
 
-    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, check, &why);
+    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, &check, &why);
 
     if (rc == ESDB_EINCOMPLETE)
         return es_fail(err, rc, "%s (they are in archives, which a follower cannot read; %s)", why.text,

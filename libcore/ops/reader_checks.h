@@ -15,11 +15,12 @@ void es_fold_advise_options(esdb_fold *f);
 struct es_read_purpose {
     bool decides;     /* an append will rest on the result (--seen) */
     bool only_counts; /* it does not matter which events fill the query's limit */
+    bool is_whole; /* es_read_needs_archives() has met no removal, so es_check_missing_events() need not search again */
 };
 
 /* Returns whether a read must open archives; true if in doubt. It touches none. Ask after opening the cursor of the log, which
  * reports what is removed later. To see whether the log fills a limit, this reads it, but for at most one step of the query. */
-bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose);
+bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose);
 
 /* For a read that has a start, or that decides: gives a failure if it needs events that were destroyed or lost, and returns the
  * result of es_failure(). A read of whatever is left must not ask. `archive` is NULL unless the read has opened archives. */

@@ -3,7 +3,7 @@
 #include "libcore/ops/reader_checks.h"
 
 bool esdb_query_needs_archives(esdb *db, const struct esdb_query *q) {
-    return es_read_needs_archives(db, q, (struct es_read_purpose){0});
+    return es_read_needs_archives(db, q, &(struct es_read_purpose){0});
 }
 
 int esdb_query_check_missing(esdb *db, const struct esdb_query *q, struct esdb_archive *a, bool decides,

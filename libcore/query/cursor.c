@@ -480,9 +480,8 @@ static void warn_if_omitted(struct esdb_cursor *c, const struct fmt_event *e, ui
 static bool may_hide_unread(const struct esdb_cursor *c, const struct fmt_event *e) {
     if (!fmt_is_meta(e->stream_id))
         return false;
-    if (c->state == KEYS &&
-        es_tombstones_doubt(c->tombstones)->code == 0) /* those that matter were loaded with the plan */
-        return false;
+    if ((c->state == KEYS || c->state == BACK) && es_tombstones_doubt(c->tombstones)->code == 0)
+        return false; /* those that matter were loaded with the plan */
     return c->state != SCAN || !fmt_text_is(e->event_type, fmt_tombstone_type(FMT_TOMBSTONE_TRUNCATED));
 }
 

@@ -4,8 +4,8 @@
 
 #include "libcore/esdb.h"
 
-/* Also gives events that were deleted, truncated or erased, and stale copies, as long as the log has them. For streams
- * by name, or forwards. Archives then leave out the events of another history. */
+/* Also gives events that were deleted, truncated or erased, and stale copies, as long as the log has them.
+ * Archives then leave out the events of another history. */
 #define ES_WITH_HIDDEN (1u << 31)
 
 /* Begins a query that reads events of this cursor again, in the same form. It borrows from the cursor, which may be NULL. */

@@ -14,6 +14,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
@@ -77,6 +78,7 @@ static int check_removal(struct search *s, const struct es_removal *r, struct es
     struct es_stream_tombstones now;
     if (!es_selected_types_include(&s->types, &r->types))
         return 0;
+    s->check->has_met_removal = true;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
     if (is_still_archived(s, r) ? s->check->reads_archives : s->check->only_archived)
@@ -96,6 +98,7 @@ static struct esdb_query tombstones_query(const struct esdb_query *range, const 
     records.types = type;
     records.type_count = 1;
     records.to_position = range->as_of;
+    records.flags |= ES_WITH_HIDDEN; /* nothing hides a tombstone, so the cursor need not ask */
     return records;
 }
 
@@ -186,6 +189,7 @@ static int check_truncation(struct search *s, const struct esdb_event *e, struct
     if (rc < 0 || now.closed || before <= es_stream_begin(stream, &now) || before <= (uint64_t)(passed + 1) ||
         !may_reach(s->db, &s->range, stream, es_stream_begin(stream, &now), before - 1))
         return rc;
+    s->check->has_met_removal = true;
     if (s->check->only_archived && before <= now.archived_from)
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,

@@ -22,6 +22,7 @@ struct es_range_check {
     bool opens_no_archives; /* so the check itself counts events as destroyed once their archives were deleted */
     bool only_truncations;  /* a cursor that continues at a bookmark has reported the rest */
     bool has_met_damage;    /* a result: a record may be unreadable, so whoever can read archives must open them */
+    bool has_met_removal;   /* a result: if it stays false and the check returns 0, so would one with other settings */
 
     /* If this is set, only those archived events count whose archives were deleted. Archives are above this layer, so it is asked
      * about each removal. It returns 1 if the range needs such events, 0, or an error. */

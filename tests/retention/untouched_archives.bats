@@ -45,6 +45,15 @@ from_log() {
     from_log '29 29 29 29 28 28 28 28 27 27' esdb-read --all --reverse -n 10 --fields version -R
 }
 
+@test "the newest events come from an archive if those in the log are deleted" {
+    printf '{}\n%.0s' 1 2 3 | esdb-append -q late-1 -t Late
+    printf '{}\n%.0s' 1 2 3 | esdb-append -q late-2 -t Late
+    esdb-scavenge -q --archive --no-require-snapshot --before-version 2 late-1
+    esdb-stream delete -q late-2
+    assert_equal "$(esdb-read --all --reverse -n 3 --fields version -R | xargs)" '2 1 0'
+    assert_equal "$(esdb-read 'late-*' --reverse -n 2 --fields version -R | xargs)" '2 1'
+}
+
 @test "the trace shows both directories when a question needs them" {
     trace esdb-read log-web --count
     grep -q 'log-web/0-9.archive' touched
