@@ -49,7 +49,7 @@ from_log() {
     printf '{}\n%.0s' 1 2 3 | esdb-append -q late-1 -t Late
     printf '{}\n%.0s' 1 2 3 | esdb-append -q late-2 -t Late
     esdb-scavenge -q --archive --no-require-snapshot --before-version 2 late-1
-    esdb-stream delete -q late-2
+    esdb-stream delete late-2
     assert_equal "$(esdb-read --all --reverse -n 3 --fields version -R | xargs)" '2 1 0'
     assert_equal "$(esdb-read 'late-*' --reverse -n 2 --fields version -R | xargs)" '2 1'
 }
