@@ -10,6 +10,7 @@
 #include "libcore/import/log_files/log_names.h"
 
 #define FIRST_LINES_BYTES (16u << 10)
+#define FEW_LINES 8 /* of fewer, almost any edit changes a passage */
 
 static void add_option(struct es_buffer *out, const char *name, const char *value) {
     es_buffer_printf(out, " --%s%s", name, value ? "=" : "");
@@ -111,12 +112,63 @@ static bool only_begins_like_other_log(const struct es_look *look, const struct 
     return false;
 }
 
+/* Returns the record of the log that was being written at the file's path, and that no file continues; or ES_NO_RECORD. Tables
+ * are left out, since what they have in common below their headers is rows, and no greeting. */
+static size_t find_replaced_log(const struct es_look *look, const struct es_file *f) {
+    if (look->has_finished_files || look->header_lines > 0 || !begins_at_first_byte(look, f))
+        return ES_NO_RECORD;
+    for (size_t k = look->records->count; k-- > 0;) {
+        const struct es_file_record *r = &look->records->at[k];
+
+        if (r->text.bytes == 0 || strcmp(r->path, f->path) != 0)
+            continue;
+        const bool was_current = look->views[k].fate == ES_RECORD_IS_REPLACED ||
+                                 (strcmp(r->path, r->log) == 0 && !(r->flags & ES_FILE_WAS_ROTATED));
+
+        return was_current && !look->views[k].holder ? k : ES_NO_RECORD;
+    }
+    return ES_NO_RECORD;
+}
+
+/* Tells an edit of a log from a restart of its program. Both may keep the first lines, but only an edit keeps the later ones. In
+ * a short text, which a job may well print again, it also takes another inode: sed -i makes one, and the shell's > does not. */
+static bool is_edit_of(const struct es_look *look, struct es_file *f, size_t record) {
+    const struct es_file_record *r = &look->records->at[record];
+    const uint64_t shared = es_checkpoints_shared_lines(&f->start.text.checkpoints, &r->text.checkpoints);
+    const bool is_in_place = look->views[record].has_lost_inode || r->status.inode == 0;
+
+    if (r->text.bytes <= ES_ALIKE_BYTES && is_in_place)
+        return false;
+    if (shared > 0 && r->text.lines > 0 && shared * (r->text.bytes / r->text.lines) > ES_ALIKE_BYTES)
+        return true;
+    if (r->text.lines < FEW_LINES)
+        return f->doubt == ES_DOUBT_REPEATS && !is_in_place;
+    return cmd_has_passages((struct cmd_log *)f, r->text.passages);
+}
+
+/* Returns whether the file has taken the place of a log, and this has decided whether it repeats that. */
+static bool judge_replacement(const struct es_look *look, struct es_file *f) {
+    const bool is_suspected = f->doubt == ES_DOUBT_REPEATS && strcmp(f->other_path, f->path) == 0;
+    const size_t k = is_suspected || f->doubt == ES_DOUBT_NONE ? find_replaced_log(look, f) : ES_NO_RECORD;
+
+    if (k == ES_NO_RECORD || (!is_suspected && look->views[k].fate == ES_RECORD_STAYS))
+        return false;
+    if (is_edit_of(look, f, k)) {
+        f->doubt = ES_DOUBT_REPEATS;
+        f->other_path = f->path;
+        ((struct cmd_log *)f)->seems_repeated = true;
+    }
+    return true;
+}
+
 /* Of two files with the same text, the one that continues no record would store it again. */
 void cmd_find_repeated_files(const struct es_look *look) {
     for (size_t i = 0; i < look->count; i++) {
         struct es_file *f = look->files[i];
 
-        if (f->is_held || (f->doubt != ES_DOUBT_SEPARATE && f->doubt != ES_DOUBT_REPEATS))
+        if (f->is_held || judge_replacement(look, f))
+            continue;
+        if (f->doubt != ES_DOUBT_SEPARATE && f->doubt != ES_DOUBT_REPEATS)
             continue;
         struct es_file *other = f->doubt == ES_DOUBT_SEPARATE ? find_other(look, f) : NULL;
 

@@ -248,6 +248,25 @@ bool cmd_find_end_of_text(const struct cmd_survey *s, struct cmd_log *log, struc
     return is_read;
 }
 
+bool cmd_has_passages(struct cmd_log *log, struct es_passages wanted) {
+    struct es_input in = {.converter = {.encoding = log->encoding, .may_have_mark = true}, .has_hash = true};
+    struct cmd_log_reader reader;
+    bool has_middle = false, has_last = false;
+
+    if (!cmd_log_open(&reader, log))
+        return false;
+    const bool has_text = consume_until(&reader, &in, 0);
+
+    while (has_text && !(has_middle && has_last) && consume_lines(&reader, &in, 1, UINT64_MAX)) {
+        es_input_advance(&in, in.begin);
+        has_middle |= in.hash.passages.last == wanted.middle;
+        has_last |= in.hash.passages.last == wanted.last;
+    }
+    es_input_release(&in);
+    cmd_log_close(&reader);
+    return has_middle && has_last;
+}
+
 /* ---- comparing two files ---- */
 
 /* Returns how much could be read. */

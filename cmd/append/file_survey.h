@@ -21,6 +21,9 @@ void cmd_survey_files(struct cmd_survey *s);
 /* Reads all of a judged file, and moves the mark to the end of its last complete line. False: reading has failed. */
 bool cmd_find_end_of_text(const struct cmd_survey *s, struct cmd_log *log, struct es_input_mark *mark);
 
+/* Returns whether the file has both passages, at any place. */
+bool cmd_has_passages(struct cmd_log *log, struct es_passages wanted);
+
 /* Ends the program with a message unless the condition holds. */
 void cmd_need_memory(bool has_it);
 

@@ -29,6 +29,8 @@ static const struct member {
     {"bytes", offsetof(struct es_file_record, text.bytes)},
     {"lines", offsetof(struct es_file_record, text.lines)},
     {"hash", offsetof(struct es_file_record, text.hash)},
+    {"middle", offsetof(struct es_file_record, text.passages.middle)},
+    {"last", offsetof(struct es_file_record, text.passages.last)},
     {"inode", offsetof(struct es_file_record, status.inode)},
     {"born_us", offsetof(struct es_file_record, status.born_us)},
     {"size", offsetof(struct es_file_record, status.size)},
@@ -99,7 +101,8 @@ int es_file_record_set_path(char **member, const char *path) {
 }
 
 struct es_text_sum es_text_sum_of(const struct es_input_mark *mark) {
-    return (struct es_text_sum){mark->bytes, mark->newlines, es_line_hash_value(&mark->hash), mark->hash.checkpoints};
+    return (struct es_text_sum){mark->bytes, mark->newlines, es_line_hash_value(&mark->hash), mark->hash.checkpoints,
+                                mark->hash.passages};
 }
 
 bool es_file_record_fits(const struct es_file_record *record, struct es_input *in) {

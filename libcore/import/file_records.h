@@ -47,6 +47,7 @@ enum es_file_flag {
 struct es_text_sum {
     uint64_t bytes, lines, hash;
     struct es_checkpoints checkpoints; /* none in a record of version 0.4 */
+    struct es_passages passages;       /* 0 in a record from before version 2.0 */
 };
 struct es_text_sum es_text_sum_of(const struct es_input_mark *mark);
 

@@ -27,10 +27,26 @@ static inline bool es_checkpoints_agree(const struct es_checkpoints *a, const st
     return true;
 }
 
+/* Returns how many lines the two texts are known to share at their beginnings. */
+static inline uint64_t es_checkpoints_shared_lines(const struct es_checkpoints *a, const struct es_checkpoints *b) {
+    uint64_t lines = 0;
+
+    for (size_t i = 0; i < a->count && i < b->count && a->at[i] == b->at[i]; i++)
+        lines = UINT64_C(1) << i;
+    return lines;
+}
+
+/* A passage is the 16 bits of each of three successive lines. Unlike a checkpoint, it can be found again after an edit above it. */
+struct es_passages {
+    uint64_t middle, last; /* they end at the last checkpoint, and with the last line feed */
+};
+#define ES_PASSAGE_MASK ((UINT64_C(1) << 48) - 1)
+
 /* All zero: of an empty text. */
 struct es_line_hash {
     uint64_t lines, chain; /* of the lines that have ended */
     struct es_checkpoints checkpoints;
+    struct es_passages passages;
     bool has_part;
     XXH64_state_t part; /* of the line that has not */
 };
@@ -53,10 +69,15 @@ static inline void es_line_hash_add(struct es_line_hash *h, const char *at, size
 static inline void es_line_hash_end_line(struct es_line_hash *h, const char *at, size_t len) {
     if (h->has_part)
         es_line_hash_add(h, at, len);
-    h->chain = es_line_hash_link(h->chain, h->has_part ? XXH64_digest(&h->part) : XXH64(at, len, 0));
+    const uint64_t line_sum = h->has_part ? XXH64_digest(&h->part) : XXH64(at, len, 0);
+
+    h->chain = es_line_hash_link(h->chain, line_sum);
+    h->passages.last = (h->passages.last << 16 | (uint16_t)line_sum) & ES_PASSAGE_MASK;
     h->has_part = false;
-    if (++h->lines == UINT64_C(1) << h->checkpoints.count && h->checkpoints.count < ES_CHECKPOINTS_MAX)
+    if (++h->lines == UINT64_C(1) << h->checkpoints.count && h->checkpoints.count < ES_CHECKPOINTS_MAX) {
         h->checkpoints.at[h->checkpoints.count++] = (uint16_t)h->chain;
+        h->passages.middle = h->passages.last;
+    }
 }
 
 static inline uint64_t es_line_hash_value(const struct es_line_hash *h) {

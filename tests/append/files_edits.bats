@@ -101,3 +101,40 @@ rotate() {
     assert_line 'esdb-append: logs/app.log~ begins with the same text as logs/app.log'
     has a b c
 }
+
+# start DAY COUNT: what a program prints from its start to its end.
+start() {
+    printf '%s\n' starting configured listening
+    seq -f "day $1, request %g" "$2"
+    printf '%s\n' stopping closed 'good bye'
+}
+
+@test "the logs of programs that were restarted are imported, although they begin and end as before" {
+    for day in 1 2; do
+        start $day 20 >logs/short.log
+        start $day 1000 | sed 's/^/long /' >logs/long.log
+        start $day 20 | sed 's/^/dated /' >logs/job-2024-03-05.log
+        rm -f logs/new.log
+        start $day 20 | sed 's/^/new /' >logs/new.log
+        cat logs/* >>written
+        run import 'logs/*'
+    done
+    assert_failure 9
+    assert_line --partial 'logs/short.log was replaced'
+    refute_output --partial refused
+    assert_silent import 'logs/*'
+    diff <(esdb-read app --output data | sort) <(sort written)
+}
+
+@test "a current log whose first line was edited or removed is refused" {
+    start 1 20 >logs/short.log
+    start 2 1000 | sed 's/^/long /' >logs/long.log
+    import 'logs/*'
+    sed -i 1s/s/S/ logs/short.log
+    sed 1d logs/long.log >edited
+    cat edited >logs/long.log
+    run -9 import 'logs/*'
+    assert_line --partial 'logs/short.log is refused'
+    assert_line --partial 'logs/long.log is refused'
+    assert_equal "$(esdb-read app --count)" 1032
+}

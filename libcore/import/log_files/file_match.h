@@ -14,6 +14,7 @@
 #include "libcore/import/file_records.h"
 
 #define ES_NO_RECORD SIZE_MAX
+#define ES_ALIKE_BYTES 4096 /* different files may well share this much, such as a header or a greeting */
 #define ES_SECOND_US UINT64_C(1000000)
 #define ES_HOUR_US (3600 * ES_SECOND_US)
 #define ES_REST_US (5 * ES_SECOND_US)     /* a file that has not changed for so long has stopped growing */

@@ -2,16 +2,8 @@
  * file that has just gone, shrunk or been replaced, is in doubt. This changes no verdict. */
 #include "libcore/import/log_files/file_rules.h"
 
-/* Returns how many lines the two texts are known to share at their beginnings. */
 static uint64_t count_shared_lines(const struct es_text_sum *a, const struct es_text_sum *b) {
-    uint64_t lines = 0;
-
-    for (size_t i = 0; i < a->checkpoints.count && i < b->checkpoints.count; i++) {
-        if (a->checkpoints.at[i] != b->checkpoints.at[i])
-            break;
-        lines = UINT64_C(1) << i;
-    }
-    return lines;
+    return es_checkpoints_shared_lines(&a->checkpoints, &b->checkpoints);
 }
 
 /* A beginning is a program's greeting if a file at another path had it too, and then went on differently. */

@@ -5,7 +5,6 @@
 #include "libcore/import/log_files/file_match.h"
 #include "libcore/import/log_files/log_names.h"
 
-#define ES_ALIKE_BYTES 4096            /* different files may well share this much, such as a header or a greeting */
 #define ES_START_BYTES (16u << 10)     /* are read to find out what is worth comparing */
 #define ES_PAUSE_US (2 * ES_SECOND_US) /* is more than passes between two files when a directory is copied */
 
