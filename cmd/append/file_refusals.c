@@ -161,6 +161,29 @@ static bool judge_replacement(const struct es_look *look, struct es_file *f) {
     return true;
 }
 
+/* Short logs may be equal by chance, so the rules do not compare them. But that is no chance if one is named as a copy of the other. */
+static void doubt_short_copy(const struct es_look *look, struct es_file *f) {
+    if (look->has_finished_files || f->verdict != ES_FILE_IS_NEW || f->doubt != ES_DOUBT_NONE || !f->start.is_whole)
+        return;
+    for (size_t i = 0; i < look->count; i++) {
+        struct es_file *other = look->files[i];
+        struct es_common_text common;
+
+        if (!has_text_to_import(other) || other->series == f->series ||
+            (other->start.is_known &&
+             !es_checkpoints_agree(&f->start.text.checkpoints, &other->start.text.checkpoints)) ||
+            !es_path_is_named_as_copy(f->path, other->path) || has_only_greeting(look, f, other))
+            continue;
+        const enum es_likeness likeness = look->reader.compare(look->reader.context, f, other, &common);
+
+        if (likeness == ES_FIRST_IS_SHORTER || likeness == ES_TEXTS_ARE_EQUAL) {
+            f->doubt = ES_DOUBT_SEPARATE;
+            f->other_path = other->path;
+            return;
+        }
+    }
+}
+
 /* Of two files with the same text, the one that continues no record would store it again. */
 void cmd_find_repeated_files(const struct es_look *look) {
     for (size_t i = 0; i < look->count; i++) {
@@ -168,6 +191,7 @@ void cmd_find_repeated_files(const struct es_look *look) {
 
         if (f->is_held || judge_replacement(look, f))
             continue;
+        doubt_short_copy(look, f);
         if (f->doubt != ES_DOUBT_SEPARATE && f->doubt != ES_DOUBT_REPEATS)
             continue;
         struct es_file *other = f->doubt == ES_DOUBT_SEPARATE ? find_other(look, f) : NULL;

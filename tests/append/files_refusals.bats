@@ -223,3 +223,16 @@ edit_old_file() {
     run -9 import app.log
     run -9 esdb-append -q --lines -t Line --resume input input <app.log
 }
+
+@test "a short file that is named as a copy is refused if it has no text of its own" {
+    aged '1 hour' app.log a b c
+    import 'app*'
+    cp app.log app.log.save
+    cp app.log 'app (1).log'
+    echo d >>app.log
+    aged '1 minute' app.log.err a b failed
+    run -9 import 'app*'
+    assert_line --partial 'app.log.save is refused'
+    assert_line --partial 'app (1).log is refused'
+    has a b c a b failed d
+}

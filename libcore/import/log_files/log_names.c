@@ -349,3 +349,12 @@ uint64_t es_name_rotation_number(const char *path, const char *log) {
 bool es_path_is_backup_of(const char *path, const char *original) {
     return fmt_begins(path, original) && strcmp(path + strlen(original), "~") == 0;
 }
+
+bool es_path_is_named_as_copy(const char *path, const char *original) {
+    if (fmt_begins(path, original))
+        return is_one_of(path[strlen(original)], SEPARATORS " ");
+    const char *extension = strrchr(es_path_name(original), '.');
+
+    return extension && strncmp(path, original, (size_t)(extension - original)) == 0 &&
+           path[extension - original] == ' ';
+}

@@ -49,6 +49,9 @@ uint64_t es_name_rotation_number(const char *path, const char *log);
 /* Returns whether the first path is the second one with the ~ that an editor adds for its backup. */
 bool es_path_is_backup_of(const char *path, const char *original);
 
+/* Returns whether the first path is the second one as people and file managers name a copy, as in app.log.save and "sales (1).csv". */
+bool es_path_is_named_as_copy(const char *path, const char *original);
+
 /* svlogd and multilog rename "current" to an @ and a time. */
 bool es_name_is_of_svlogd(const char *name);
 
