@@ -150,8 +150,11 @@ static bool continue_file(struct run *r, struct es_look *look, struct cmd_log *l
 
     bool had_open_end = record->flags & ES_FILE_HAS_OPEN_END;
 
+    r->importer.is_unreadable = false;
     if (has_more && f->condition == ES_FILE_IS_READABLE && !cmd_import_file(&r->importer, log))
         return false;
+    if (r->importer.is_unreadable && cmd_is_of_tables(r->importer.a))
+        cmd_advise_on_table(&r->refusals, r->importer.db, f->path, &r->importer.reports);
     if (f->last_line == ES_LAST_LINE_IS_LATE && !had_open_end && record->flags & ES_FILE_HAS_OPEN_END)
         es_warn(ES_WARN_INCOMPLETE_LINE,
                 "%s: the last line has no line feed, so it is stored only now, after lines of a newer file", f->path);
@@ -343,7 +346,8 @@ static bool keep_looking(struct run *r, bool follows) {
         uint64_t now_us = es_clock_us();
 
         cmd_logs_find(&r->logs, r->importer.a->dialect.encoding);
-        if (follows && r->refusals.paths.len > 0 && !cmd_file_records_are_current(&r->importer)) {
+        if (follows && (r->refusals.paths.len > 0 || r->refusals.has_unreadable_table) &&
+            !cmd_file_records_are_current(&r->importer)) {
             r->importer.must_reload = true; /* another run may have released a file */
         } else if (r->paused_ms == 0 || has_news(r) || es_monotonic_ms() - looked_ms >= IDLE_LOOK_MS) {
             r->importer.reports.lasting_status = 0;

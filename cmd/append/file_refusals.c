@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/append/file_patterns.h"
 #include "cmd/common/cmd.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/log_files/log_names.h"
@@ -18,22 +19,29 @@ static void add_option(struct es_buffer *out, const char *name, const char *valu
         es_shell_word_add(out, fmt_text(value));
 }
 
-/* The arguments name the store, since they may be used in another environment than that of a service. */
-void cmd_refusals_init(struct cmd_refusals *r, const esdb *db) {
+/* Returns the arguments of this run, but for the options that are listed. They name the store, since they may be used in another
+ * environment than that of a service. */
+static char *spell_arguments(const esdb *db, const char *left_out) {
     const struct cmd_args *args = cmd_command_line()->args;
     struct es_buffer b = {0};
 
     if (db)
         add_option(&b, "store", esdb_path(db));
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next)
-        if (!g->is_configured && !es_has_word("store follow reimport mark-read", g->row->name))
+        if (!g->is_configured && !es_has_word(left_out, g->row->name))
             add_option(&b, g->row->name, g->value);
     if (args->count > 0) {
         es_buffer_add_string(&b, args->operands[0][0] == '-' ? " -- " : " ");
         es_shell_word_add(&b, fmt_text(args->operands[0]));
     }
-    *r = (struct cmd_refusals){.arguments = es_buffer_take(&b)};
-    cmd_need_memory(r->arguments != NULL);
+    char *arguments = es_buffer_take(&b);
+
+    cmd_need_memory(arguments != NULL);
+    return arguments;
+}
+
+void cmd_refusals_init(struct cmd_refusals *r, const esdb *db) {
+    *r = (struct cmd_refusals){.arguments = spell_arguments(db, "store follow reimport mark-read")};
 }
 
 void cmd_refusals_release(struct cmd_refusals *r) {
@@ -293,6 +301,7 @@ bool cmd_settle_refusals(struct cmd_refusals *r, const struct cmd_survey *s, str
     bool must_save = false;
 
     es_buffer_clear(&r->paths);
+    r->has_unreadable_table = false;
     for (size_t i = 0; i < look->count; i++) {
         struct es_file *f = look->files[i];
         struct cmd_log *log = (struct cmd_log *)f;
@@ -316,6 +325,26 @@ bool cmd_settle_refusals(struct cmd_refusals *r, const struct cmd_survey *s, str
             report_refusal(r, f, reports);
     }
     return must_save;
+}
+
+void cmd_advise_on_table(struct cmd_refusals *r, const esdb *db, const char *path, struct cmd_file_reports *reports) {
+    const struct cmd_given *g = cmd_first("files");
+    struct es_buffer pattern = {0};
+
+    r->has_unreadable_table = true;
+    if (!cmd_next(g) && strcmp(g->value, path) == 0)
+        return;
+    for (const char *at = path; *at; at++)
+        es_buffer_printf(&pattern, "%s%c", strchr(CMD_WILDCARDS, *at) ? "\\" : "", *at);
+    cmd_need_memory(es_buffer_add(&pattern, "", 1) == 0);
+    char *arguments = spell_arguments(db, "store follow reimport mark-read files");
+
+    cmd_file_report(reports, 0,
+                    "an option applies to all of --files; to give it to this table alone, add it to this command: "
+                    "esdb-append --files=%s%s",
+                    ES_SHELL_WORD(pattern.chars), arguments);
+    free(arguments);
+    es_buffer_release(&pattern);
 }
 
 static void report_unused(const struct cmd_refusals *r, const char *option, struct cmd_file_reports *reports) {

@@ -12,6 +12,7 @@ struct cmd_refusals {
     char *arguments;           /* that run this import once, quoted for the shell, each after a space; owned */
     struct es_buffer paths;    /* of the files that the last look has refused, each with a NUL */
     struct es_buffer released; /* const struct cmd_given *: the uses of --reimport and --mark-read that have acted */
+    bool has_unreadable_table; /* in the last look */
 };
 
 /* `db` is NULL if a dry run has no store. */
@@ -27,6 +28,9 @@ bool cmd_file_is_refused(const struct es_look *look, const struct es_file *f);
 /* Call it after es_files_note(). Records new refusals, ends those that the options name, and reports the others. Returns whether
  * the records must be saved before any text is imported. */
 bool cmd_settle_refusals(struct cmd_refusals *r, const struct cmd_survey *s, struct cmd_file_reports *reports);
+
+/* Names the command that imports only this table, which cannot be read without a further option. */
+void cmd_advise_on_table(struct cmd_refusals *r, const esdb *db, const char *path, struct cmd_file_reports *reports);
 
 /* Reports each use of --reimport and --mark-read that has not acted. */
 void cmd_report_unreleased(const struct cmd_refusals *r, struct cmd_file_reports *reports);

@@ -363,16 +363,18 @@ static void confirm_listing(struct cmd_survey *s) {
     cmd_logs_release(&again);
 }
 
-/* An excluded file keeps its record for as long as it exists, in case the exclusion is lifted. */
+/* An excluded file keeps its record for as long as it exists, in case the exclusion is lifted. So does an unfinished
+ * one that this run does not match, as when another table is imported alone. */
 static void note_exclusions(const struct es_look *look) {
     for (size_t k = 0; k < look->records->count; k++) {
         const struct es_file_record *r = &look->records->at[k];
         struct es_record_view *view = &look->views[k];
 
-        if (view->holder || r->gone_us != 0 || !*r->path || !cmd_is_excluded(r->path))
+        if (view->holder || r->gone_us != 0 || !*r->path)
             continue;
-        view->is_excluded = true;
-        view->is_awaited |= access(r->path, F_OK) == 0;
+        view->is_excluded = cmd_is_excluded(r->path);
+        if (view->is_excluded || (r->state != ES_FILE_FINISHED && !cmd_is_matched(r->path)))
+            view->is_awaited |= access(r->path, F_OK) == 0;
     }
 }
 

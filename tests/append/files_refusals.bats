@@ -236,3 +236,16 @@ edit_old_file() {
     assert_line --partial 'app (1).log is refused'
     has a b c a b failed d
 }
+
+@test "the advised command gives an option to one table, and leaves the others as they are" {
+    printf 'name,n\na,1.125\n' >1.csv
+    printf 'name;n\nb;1.250\n' >'2[a].csv'
+    printf 'Report\nJanuary\nname,n\nc,3\nd,4\n' >3.csv
+    run ! import_rows --files '*.csv'
+    mapfile -t commands < <(sed -n 's/.*add it to this command: //p' <<<"$output" | sort)
+    printf 'name,n\ne,5.125\n' >4.csv
+    assert_silent bash -c "$(printf '%s\n' "${commands[@]}" | grep '2.*]\.csv') --decimal-mark ,"
+    assert_silent bash -c "$(printf '%s\n' "${commands[@]}" | grep '=3\.csv') --header-line 3"
+    assert_silent import_rows --files '*.csv'
+    assert_equal "$(esdb-read rows --jq .data.n | paste -sd ' ')" '1.125 1250 3 4 5.125'
+}
