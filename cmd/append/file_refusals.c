@@ -1,6 +1,7 @@
 /* file_refusals.c: see file_refusals.h. */
 #include "cmd/append/file_refusals.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -262,6 +263,9 @@ static bool release(struct cmd_refusals *r, const struct cmd_survey *s, struct c
         return false;
     if (marking && !cmd_find_end_of_text(s, log, &mark))
         return false;
+    if (marking)
+        cmd_message("%s is marked as read: the import passes over its first %" PRIu64 " bytes, up to line %" PRIu64,
+                    f->path, mark.bytes, mark.newlines + (mark.line_start < mark.bytes));
     set_text(log, &s->look.records->at[f->record], mark);
     if (f->verdict == ES_FILE_IS_CHANGED)
         f->verdict = ES_FILE_CONTINUES;

@@ -86,7 +86,8 @@ edit_old_file() {
     gzip a.log b.log
     run -9 import '*.gz' --finished --reimport "$PWD/b.log.gz"
     has a1 a2 b1 b2 b1 b2
-    assert_silent import '*.gz' --finished --mark-read a.log.gz
+    run -0 import '*.gz' --finished --mark-read a.log.gz
+    assert_output 'esdb-append: a.log.gz is marked as read: the import passes over its first 6 bytes, up to line 2'
     run -4 import '*.gz' --finished --reimport a.log.gz
     run -2 import '*.gz' --finished --mark-read a.log.gz --follow
     has a1 a2 b1 b2 b1 b2
