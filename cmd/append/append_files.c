@@ -20,6 +20,7 @@
 #include "libcore/base/error.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/log_files/file_notes.h"
+#include "libcore/import/log_files/log_names.h"
 #include "libcore/import/source_sync.h"
 #include "libcore/ops/stopped_imports.h"
 
@@ -119,6 +120,17 @@ static void note_waits(struct run *r, const struct es_look *look) {
 
 /* ---- one file ---- */
 
+/* --finished would import each rotation again under its new name. */
+static bool has_rotations(const struct es_look *look) {
+    for (size_t k = 0; k < look->records->count; k++) {
+        const struct es_file_record *r = &look->records->at[k];
+
+        if (r->flags & ES_FILE_WAS_ROTATED || es_name_rotation_number(r->path, r->log) > 0)
+            return true;
+    }
+    return false;
+}
+
 /* The flag keeps a table failing once it is no longer new. */
 static void mention_last_line(struct run *r, const struct es_look *look, const struct es_file *f,
                               struct es_file_record *record) {
@@ -135,8 +147,10 @@ static void mention_last_line(struct run *r, const struct es_look *look, const s
     }
     cmd_file_failure(&r->importer.reports, ES_WARN_INCOMPLETE_LINE,
                      "%s: the last line still has no line feed, and is not imported; if the file is "
-                     "finished, add one (echo >>%s), or if all of the files are, use --finished",
-                     f->path, ES_SHELL_WORD(f->path));
+                     "finished, add one (echo >>%s)%s",
+                     f->path, ES_SHELL_WORD(f->path),
+                     has_rotations(look) ? ""
+                                         : ", or if all of the files are, and none is ever rotated, use --finished");
     record->flags |= ES_FILE_WAS_REPORTED;
     record->is_changed |= !was_reported;
 }

@@ -250,3 +250,12 @@ edit_old_file() {
     assert_silent import_rows --files '*.csv'
     assert_equal "$(esdb-read rows --jq .data.n | paste -sd ' ')" '1.125 1250 3 4 5.125'
 }
+
+@test "an overdue line of a log that rotates gets no advice to use --finished" {
+    aged '3 days' app.log.1 a
+    printf 'b\nc' >app.log
+    touch -d '2 days ago' app.log
+    run -9 import 'app.log*'
+    assert_output --partial 'echo >>app.log'
+    refute_output --partial --finished
+}
