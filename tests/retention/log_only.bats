@@ -141,6 +141,7 @@ sql() {
     [ "$output" = 1 ]
     [ "$(sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'log'")" = 3 ]
     run ! sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'log' AND version >= 5"
+    [[ $output == *"'no-warn=removed-events' (status 9)" ]]
     run -0 sql "SELECT count(*) FROM esdb_events('store', '', '', 'no-warn=removed-events') WHERE stream_id = 'log' AND version >= 5"
     [ "$output" = 3 ]
 }
