@@ -115,3 +115,19 @@ def test_a_follower_begins_in_the_archives(store):
         assert next(follower).data == 8
         assert numbers(store.read('a', after=follower.bookmark)) == []
     assert next(store.follow('a', archive=False)).data == 6
+
+
+def test_an_idempotent_append_of_several_events_does_not_double_archived_ones(store, tmp_path):
+    def append(stream, *ns, **options):
+        return store.append(stream, *[NewEvent('T', n, event_id=f'e{n}') for n in ns], idempotent=True, **options)
+
+    tool(store, 'esdb-scavenge', '--erase', 'e7', f'--archive={tmp_path}/cold')  # it compacts the log
+    raises(Incomplete, append, 'a', 0, 2)
+    raises(Incomplete, append, 'a', 4, 8)
+    assert [append('a', 1, 8).existed for _ in range(2)] == [False, True]
+    assert numbers(store.read('a')) == [0, 2, 4, 6, 1, 8]
+    shutil.move(tmp_path / 'cold', tmp_path / 'away')
+    raises(Incomplete, append, 'a', 0, 2)
+    assert not append('b', 0, 2).existed
+    assert not append('a', 10).existed
+    assert not append('a', 11, 12, archive=False).existed

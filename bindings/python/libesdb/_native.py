@@ -83,6 +83,7 @@ SAVE_LAZY = 1
 # Why a range may lack events
 LACK_REMOVED = 0
 LACK_LOST = 2
+LACK_ARCHIVED = 3
 
 # Sizes in bytes
 HISTORY_SIZE = 96
@@ -427,6 +428,7 @@ archive_cursor_close = function("archive_cursor_close", None, c_void_p)
 past_is_whole_archived = function("past_is_whole_archived", c_int, c_void_p, c_void_p, P(Query), P(Error))
 query_needs_archives = function("query_needs_archives", c_bool, c_void_p, P(Query))
 query_check_missing = function("query_check_missing", c_int, c_void_p, P(Query), c_void_p, c_bool, P(Error))
+archive_is_whole = function("archive_is_whole", c_int, c_void_p, P(Query), P(Error))
 archive_range_lacks = function("archive_range_lacks", c_int, c_void_p, P(Query), P(Error))
 
 selector_write = function("selector_write", c_int, P(Query), P(c_char_p), P(Error))

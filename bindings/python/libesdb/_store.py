@@ -260,7 +260,8 @@ class Store:
         position count. That condition cannot read archives, so it raises Incomplete if a match may be archived, unless
         archive=False says that only the log counts.
         With `idempotent`, events that are already there with the same ids are not written again.
-        An event without an id then raises Incomplete."""
+        An event without an id then raises Incomplete. So do several events if one of them is archived already, or if
+        the archives of their streams are away, unless archive=False. A single event is only looked for in the log."""
         pairs = [(stream, event) for event in events]
         versions: dict[Any, int] = {stream: expect}
         return self.append_all(
@@ -281,12 +282,34 @@ class Store:
         """Like append(), for pairs of stream and event, and with the expected versions of any streams."""
         if after is not None and fail_if is None:
             raise UsageError("after needs fail_if")
-        if not archive and fail_if is None:
-            raise UsageError("archive needs fail_if")
+        if not archive and fail_if is None and not idempotent:
+            raise UsageError("archive needs fail_if or idempotent")
         encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
         versions: dict[Any, int] = {} if expect is None else dict(expect)
+        if idempotent and archive and len(encoded) > 1:
+            self._refuse_archived_repeat(encoded)
         operation = functools.partial(self._append, encoded, versions, seen, fail_if, after, archive, idempotent)
         return self._pool.run_in_turn(lambda: self._audiences.run(operation, may_refuse_result=False))
+
+    @_in_turn
+    def _has_archived(self, query: Query) -> bool:
+        with self._pool.borrow() as handle:
+            return bool(ask(c.range_lacks, handle.db, encode_query(query, handle.db), c.LACK_ARCHIVED))
+
+    def _refuse_archived_repeat(self, encoded: list[Any]) -> None:
+        """The library looks for ids only in the log."""
+        keys = {(c.bytes_of(e.stream_id).decode(), c.bytes_of(e.event_id).decode()) for e in encoded if e.event_id.len}
+        streams = list({stream for stream, _ in keys})
+        if not keys or not self._has_archived(Query(streams, literal=True)):
+            return
+        query = Query(streams, literal=True, ids=[event_id for _, event_id in keys])
+        with self.read(query) as everywhere:
+            found = keys & {(event.stream_id, event.event_id) for event in everywhere}
+        with self.read(query, archive=False) as log:
+            archived = found - {(event.stream_id, event.event_id) for event in log}
+        if archived:
+            stream, event_id = min(archived)
+            raise Incomplete(f"{stream}: the event {event_id} is archived already; to append it again, pass archive=False")
 
     def _append(
         self,
