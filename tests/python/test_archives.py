@@ -117,6 +117,12 @@ def test_a_follower_begins_in_the_archives(store):
     assert next(store.follow('a', archive=False)).data == 6
 
 
+def test_a_follower_gives_no_event_while_an_earlier_archive_is_away(store, tmp_path):
+    shutil.move(tmp_path / 'cold', tmp_path / 'away')
+    raises(Incomplete, lambda: next(store.follow('a', timeout=60)))
+    assert next(store.follow(Query(from_position=5), timeout=60)).data == 5
+
+
 def test_an_idempotent_append_of_several_events_does_not_double_archived_ones(store, tmp_path):
     def append(stream, *ns, **options):
         return store.append(stream, *[NewEvent('T', n, event_id=f'e{n}') for n in ns], idempotent=True, **options)

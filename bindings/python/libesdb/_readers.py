@@ -531,6 +531,8 @@ class WholeReader(Reader):
         rest.until_us = self._query.archived_until_us
         rest.flags |= c.ON_DEMAND
         self._query = rest
+        if self._follows and (missing := ask(c.archive_is_whole, self._archive, rest)):  # the cursor tells only after the events
+            raise Incomplete(missing)
         call(c.archive_cursor_merge, self._archive, rest, self._native, self._merged)
         self._fetch.before = c.Bookmark(position=rest.from_position, checked=IN_ARCHIVES)
 
