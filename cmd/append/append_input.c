@@ -326,9 +326,8 @@ static int tell_empty(const struct esdb_import_options *o, bool is_quiet) {
 }
 
 static int report_missing_cause(const char *id) {
-    cmd_message("--caused-by: no event in the log has the id %s; for an archived event or one of another store, use -m "
-                "causation_id=%s",
-                id, ES_SHELL_WORD(id));
+    cmd_message("--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id,
+                ES_SHELL_WORD(id));
     return ES_EXIT_NOT_FOUND;
 }
 

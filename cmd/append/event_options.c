@@ -8,9 +8,11 @@
 
 #include "cmd/append/append_remote.h"
 #include "cmd/process/served.h"
+#include "cmd/select/archive_option.h"
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/shell_word.h"
+#include "libcore/ops/archived_search.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
     es_buffer_release(&e->data);
@@ -172,24 +174,22 @@ void cmd_event_options_check(struct cmd_event_options *e) {
 }
 
 /* Close *cursor even after a failure. */
-static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb_event *out, struct esdb_error *err) {
-    struct esdb_query q;
-    int rc;
-
-    if (!db) {
-        out->event_id = id;
-        return cmd_remote_find(id, "correlation_id", &out->metadata, err);
+static int find(struct es_archived_search *s, esdb_cursor **cursor, struct esdb_event *out, struct esdb_error *err) {
+    if (!s->db) {
+        out->event_id = s->query.ids[0];
+        return cmd_remote_find(out->event_id, "correlation_id", &out->metadata, err);
     }
-    esdb_query_init(&q);
-    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    q.ids = &id;
-    q.id_count = 1;
-    rc = esdb_cursor_open(db, &q, cursor, err);
-    return rc != 0 ? rc : esdb_cursor_next(*cursor, out, err);
+
+    int rc = esdb_cursor_open(s->db, &s->query, cursor, err);
+
+    if (rc == 0)
+        rc = esdb_cursor_next(*cursor, out, err);
+    return rc == ESDB_END ? es_archived_search_next(s, out, err) : rc;
 }
 
 int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arguments *a, esdb *db, bool *is_gone) {
     struct esdb_text id = fmt_text(e->caused_by);
+    struct es_archived_search search = {.db = db, .open = cmd_archive_open_all};
     struct esdb_error err = {0};
     struct esdb_event cause;
     esdb_cursor *cursor = NULL;
@@ -197,10 +197,19 @@ int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arg
 
     if (!e->caused_by)
         return 0;
-    rc = find(db, id, &cursor, &cause, &err);
+    esdb_query_init(&search.query);
+    search.query.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    search.query.ids = &id;
+    search.query.id_count = 1;
+    rc = find(&search, &cursor, &cause, &err);
     *is_gone = rc == ESDB_END;
     if (rc >= 0)
         rc = es_append_add_cause(a, id, *is_gone ? NULL : &cause, &err);
+    es_archived_search_release(&search);
     esdb_cursor_close(cursor);
-    return cmd_report(rc, &err);
+    if (rc != ESDB_EINCOMPLETE || !db)
+        return cmd_report(rc, &err);
+    cmd_message("--caused-by: the cause may be archived, but %s; to do without it, use -m causation_id=%s", err.text,
+                ES_SHELL_WORD(e->caused_by));
+    return ES_EXIT_INCOMPLETE;
 }

@@ -98,6 +98,10 @@ int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out,
     return es_archive_open_set(db, of_server[0] ? of_server : NULL, hidden, out, err);
 }
 
+int cmd_archive_open_all(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return cmd_archive_open_for_reader(db, NULL, out, err);
+}
+
 int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose,
                                esdb_archive **out, struct esdb_error *err) {
     const char *where = cmd_archive_where("with-archive");

@@ -22,6 +22,9 @@ int cmd_archive_open(esdb *db, const char *where, unsigned flags, esdb_archive *
  * found that its client may not read what archives would add, so call this only when they are needed. */
 int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err);
 
+/* The same for all locations, as a function to pass on. */
+int cmd_archive_open_all(esdb *db, esdb_archive **out, struct esdb_error *err);
+
 /* For a tool with --with-archive and --no-archive: opens the location that is named, or else all of them if the read needs any.
  * Otherwise *out stays as it is. Open the cursor of the log first. */
 int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose,

@@ -1,6 +1,7 @@
 /* append_parameters.c: see append_parameters.h. */
 #include "serve/rest/append_parameters.h"
 
+#include "libcore/archive/archive_set.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/import/mapping.h"
 #include "serve/auth/access.h"
@@ -22,15 +23,35 @@ bool sv_refuse_missing_cause(struct http_request *r) {
     const char *id = sv_parameter(r, "caused-by");
 
     return sv_problem(r, 404, ES_EXIT_NOT_FOUND,
-                      "--caused-by: no event in the log has the id %s; for an archived event or one of another store, "
-                      "use -m causation_id=%s",
-                      id, ES_SHELL_WORD(id));
+                      "--caused-by: no event has the id %s; for an event of another store, use -m causation_id=%s", id,
+                      ES_SHELL_WORD(id));
+}
+
+static int open_archives(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return es_archive_open_set(db, NULL, ES_HIDE_ALL_LOCATIONS, out, err);
+}
+
+/* The reason for a failure could name a stream that the client may not read. */
+int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, struct es_archived_search *search,
+                           struct esdb_event *out, struct esdb_error *err) {
+    int rc;
+
+    *search = (struct es_archived_search){.db = r->db, .query = *q, .open = open_archives};
+    while ((rc = es_archived_search_next(search, out, NULL)) == 0 && !sv_may(r, ESDB_STREAM_READ, out->stream_id))
+        continue;
+    if (rc >= 0)
+        return rc;
+    return es_fail(err, ESDB_EINCOMPLETE,
+                   "--caused-by: the cause may be in archives that cannot be read; to do without it, use -m "
+                   "causation_id=%s",
+                   ES_SHELL_TEXT(q->ids[0]));
 }
 
 /* An event that the client may not read does not exist for it. */
 bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
     struct esdb_text id = fmt_text(sv_parameter(r, "caused-by"));
     struct esdb_error err = {0};
+    struct es_archived_search archived = {0};
     struct esdb_event cause;
     struct esdb_query q;
     esdb_cursor *cursor;
@@ -46,9 +67,12 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
         return sv_fail(r, rc, &err);
     while ((rc = esdb_cursor_next(cursor, &cause, &err)) == 0 && !sv_may(r, ESDB_STREAM_READ, cause.stream_id))
         continue;
+    if (rc == ESDB_END)
+        rc = sv_find_archived_cause(r, &q, &archived, &cause, &err);
     o->lacks_cause = rc == ESDB_END;
     if (rc >= 0)
         rc = es_append_add_cause(&o->request, id, o->lacks_cause ? NULL : &cause, &err);
+    es_archived_search_release(&archived);
     esdb_cursor_close(cursor);
     if (rc != 0)
         return sv_fail(r, rc, &err);

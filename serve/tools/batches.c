@@ -9,6 +9,7 @@
 #include "serve/auth/access.h"
 #include "serve/http/audit.h"
 #include "serve/http/bookmarks.h"
+#include "serve/rest/append_parameters.h"
 #include "serve/rest/seen.h"
 #include "serve/wire/run_protocol.h"
 
@@ -133,6 +134,7 @@ static void find(struct http_request *r) {
     struct esdb_text id = fmt_text(sv_parameter(r, "id")), key = fmt_text(sv_parameter(r, "key")), value;
     bool is_own = strcmp(key.at, ES_SOURCE_KEY) == 0;
     struct esdb_error err = {0};
+    struct es_archived_search archived = {0};
     esdb_cursor *cursor = NULL;
     struct esdb_event e;
     struct esdb_query q;
@@ -149,6 +151,8 @@ static void find(struct http_request *r) {
         if (sv_may(r, ESDB_STREAM_READ, e.stream_id) || (is_own && (sv_may(r, ESDB_STREAM_APPEND, e.stream_id) ||
                                                                     fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
             break;
+    if (rc == ESDB_END && !is_own)
+        rc = sv_find_archived_cause(r, &q, &archived, &e, &err);
     if (rc < 0) {
         sv_fail(r, rc, &err);
     } else if (rc == 0 && e.metadata.at && fmt_json_member(e.metadata, key, &value)) {
@@ -158,6 +162,7 @@ static void find(struct http_request *r) {
     } else {
         es_buffer_add_string(&r->out, rc == 0 ? "{}" : "null");
     }
+    es_archived_search_release(&archived);
     esdb_cursor_close(cursor);
 }
 

@@ -99,7 +99,7 @@ esdb-append: try 'esdb-append --help'"
 {"event_type":"B"}
 {"event_type":"C"}'
     run_split esdb-append -t E --no-data --caused-by nobody s
-    assert_message 4 'esdb-append: --caused-by: no event in the log has the id nobody; for an archived event or one of another store, use -m causation_id=nobody'
+    assert_message 4 'esdb-append: --caused-by: no event has the id nobody; for an event of another store, use -m causation_id=nobody'
 }
 
 @test "an event from arguments: missing and conflicting options" {

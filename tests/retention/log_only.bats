@@ -127,6 +127,25 @@ sql() {
     done
 }
 
+@test "an archived event can be a cause, unless it was erased" {
+    start_server
+    for place in store "$URL"; do
+        esdb-append -q -S "$place" -t Noted --no-data --caused-by e1 notes
+    done
+    [ "$(echo '{"event_type":"Noted"}' | post '/streams/notes?caused-by=e1')" = 200 ]
+    [ "$(esdb-read notes | jq -r '.metadata | .causation_id + .correlation_id' | xargs)" = 'e1c e1c e1c' ]
+    esdb-scavenge -q --erase e2
+    for place in store "$URL"; do
+        run -4 esdb-append -S "$place" -t Noted --no-data --caused-by e2 notes
+    done
+    mv store/archive away
+    for place in store "$URL"; do
+        run -9 esdb-append -S "$place" -t Noted --no-data --caused-by e1 notes
+        [[ $output == *'use -m causation_id=e1' ]]
+        esdb-append -q -S "$place" -t Noted --no-data --caused-by e9 notes
+    done
+}
+
 @test "SQL fails if it needs archived events, or if its start reaches destroyed ones" {
     needs_built esdb.so
     run ! sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'account'"
