@@ -7,8 +7,11 @@
 #include <sys/param.h>
 
 #include "cmd/common/cmd.h"
+#include "cmd/select/archive_option.h"
+#include "format/text/json_path.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
+#include "libcore/ops/archived_search.h"
 
 #define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
 
@@ -29,10 +32,10 @@ static void mention(const char *text) {
         es_hint("%s", text);
 }
 
-void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db) {
+void cmd_trace_removals_begin(struct cmd_trace_removals *r, esdb *db, unsigned flags) {
     *r = (struct cmd_trace_removals){.db = db, .first_us = UINT64_MAX};
     esdb_query_init(&r->range);
-    r->range.flags = ESDB_ALL;
+    r->range.flags = ESDB_ALL | (flags & ESDB_WITH_SYSTEM);
     if (wants_mention())
         r->is_wanted = esdb_range_lacks(db, &r->range, ESDB_LACK_REMOVED, NULL) != 0;
     else if (!cmd_has("no-archive"))
@@ -88,25 +91,84 @@ static bool mention_destroyed(const struct cmd_trace_removals *r, struct esdb_qu
     return rc != 0;
 }
 
-static void hint_at_other_streams(const struct cmd_trace_removals *r) {
-    if (!cmd_has("no-archive") && esdb_range_lacks(r->db, &r->range, ESDB_LACK_ARCHIVED, NULL) == 1)
-        es_hint("events were archived; %s",
-                ES_ADVICE("a trace omits archives, but a read with --where KEY=ID searches them"));
-    else if (esdb_range_lacks(r->db, &r->range, ESDB_LACK_DESTROYED, NULL) == 1)
-        es_hint("events were removed from the store");
-}
+/* ---- archived events: these functions return an exit status ---- */
 
-/* Returns an exit status. */
-static int refuse_archived(esdb *db, const struct esdb_query *own) {
-    struct esdb_error err = {0};
-    const int rc = cmd_has("no-archive") ? 0 : esdb_range_lacks(db, own, ESDB_LACK_ARCHIVED, &err);
-
-    if (rc != 1)
-        return cmd_report(rc, &err);
-    cmd_message("%s: has archived events, which a trace cannot read; %s", err.stream_id,
+static int refuse(struct esdb_text stream) {
+    cmd_message("%.*s: has archived events, which a trace cannot read; %s", (int)stream.len, stream.at,
                 ES_ADVICE("if only the log counts, add --no-archive"));
     return ES_EXIT_INCOMPLETE;
 }
+
+static int refuse_own_streams(esdb *db, const struct esdb_query *own) {
+    struct esdb_error err = {0};
+    const int rc = own->stream_count > 0 ? esdb_range_lacks(db, own, ESDB_LACK_ARCHIVED, &err) : 0;
+
+    return rc == 1 ? refuse(fmt_text(err.stream_id)) : cmd_report(rc, &err);
+}
+
+static bool is_effect(const esdb_trace *graph, const struct esdb_event *e) {
+    struct esdb_text cause;
+    char room[FMT_EVENT_ID_MAX];
+
+    if (!e->metadata.at || !fmt_json_member(e->metadata, FMT_TEXT("causation_id"), &cause))
+        return false;
+    if (cause.at[0] == '"')
+        cause = (struct esdb_text){room, fmt_json_decode(cause, room, sizeof room)};
+    return cause.len <= sizeof room && esdb_trace_find(graph, cause) >= 0;
+}
+
+static bool belongs_to_trace(const struct cmd_trace_removals *r, const struct esdb_event *e) {
+    if (r->graph)
+        return is_effect(r->graph, e);
+    return !r->key.key.at || esdb_event_names(e, r->key.key, r->key.value);
+}
+
+static int report_unsearched(const struct cmd_trace_removals *r, const struct esdb_error *why) {
+    char text[sizeof why->text + 100];
+
+    snprintf(text, sizeof text, "cannot tell whether events of the trace are archived: %s", why->text);
+    if (r->streams.len == 0) {
+        cmd_message("%s; %s", text, ES_ADVICE("if only the log counts, add --no-archive"));
+        return ES_EXIT_INCOMPLETE;
+    }
+    if (wants_mention())
+        mention(text);
+    return 0;
+}
+
+static int search_archives(const struct cmd_trace_removals *r) {
+    struct es_archived_search search = {.db = r->db, .query = r->range, .open = cmd_archive_open_all};
+    struct esdb_error err = {0};
+    struct esdb_event e;
+    int rc, status = 0;
+
+    search.query.where = &r->key;
+    search.query.where_count = r->key.key.at != NULL;
+    while ((rc = es_archived_search_next(&search, &e, &err)) == 0 && !belongs_to_trace(r, &e))
+        continue;
+    if (rc != ESDB_END)
+        status = rc == 0 ? refuse(e.stream_id) : report_unsearched(r, &err);
+    es_archived_search_release(&search);
+    return status;
+}
+
+int cmd_trace_refuse_archived_id(esdb *db, unsigned flags, const char *id) {
+    const struct esdb_text wanted = fmt_text(id);
+    struct cmd_trace_removals r;
+
+    cmd_trace_removals_begin(&r, db, flags);
+    r.range.ids = &wanted;
+    r.range.id_count = 1;
+    return r.is_wanted && !cmd_has("no-archive") ? search_archives(&r) : 0;
+}
+
+static int refuse_archived(const struct cmd_trace_removals *r, const struct esdb_query *own) {
+    const int status = refuse_own_streams(r->db, own);
+
+    return status != 0 ? status : search_archives(r);
+}
+
+/* ---- the verdict ---- */
 
 static int judge(const struct cmd_trace_removals *r) {
     struct esdb_query own = r->range;
@@ -117,12 +179,13 @@ static int judge(const struct cmd_trace_removals *r) {
     cmd_print_flush(cmd_stdout()); /* the message follows the trace */
     cmd_out_flush(cmd_stdout());
 
-    const int status = own.stream_count > 0 ? refuse_archived(r->db, &own) : 0;
+    const int status = cmd_has("no-archive") ? 0 : refuse_archived(r, &own);
 
     if (status != 0 || !wants_mention())
         return status;
-    if (!(own.stream_count > 0 && mention_destroyed(r, own)) && es_is_watched())
-        hint_at_other_streams(r);
+    if (!(own.stream_count > 0 && mention_destroyed(r, own)) && es_is_watched() &&
+        esdb_range_lacks(r->db, &r->range, ESDB_LACK_DESTROYED, NULL) == 1)
+        es_hint("events were removed from the store");
     return 0;
 }
 

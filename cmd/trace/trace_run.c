@@ -27,12 +27,13 @@ static uint64_t position_of(const struct cmd_trace_request *r, const char *id) {
 }
 
 /* In the graph of an event, only effects can be missing unnoticed, and they follow its first event. */
-static int check_removals(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
+static int check_removals(const struct cmd_trace_request *r, const esdb_trace *t, enum esdb_trace_what what,
+                          const char *id) {
     struct cmd_trace_removals removals;
     struct esdb_trace_info info;
     uint64_t first = UINT64_MAX;
 
-    cmd_trace_removals_begin(&removals, r->db);
+    cmd_trace_removals_begin(&removals, r->db, r->flags);
     esdb_trace_get_info(t, &info);
     for (size_t i = 0; removals.is_wanted && i < info.nodes; i++) {
         const struct esdb_trace_node *n = esdb_trace_get_node(t, i);
@@ -40,10 +41,13 @@ static int check_removals(const struct cmd_trace_request *r, const esdb_trace *t
         cmd_trace_removals_add(&removals, n->stream_id, n->version, n->epoch_us);
         first = MIN(first, n->positions[0]);
     }
-    if (esdb_trace_find(t, fmt_text(id)) >= 0)
-        removals.range.from_position = first;
-    else
-        removals.is_correlation = true;
+    removals.is_correlation = what == ESDB_TRACE_CORRELATION;
+    if (removals.is_correlation) {
+        removals.key = (struct esdb_where){FMT_TEXT("correlation_id"), fmt_text(id)};
+    } else {
+        removals.range.from_position = esdb_trace_find(t, fmt_text(id)) >= 0 ? first : 0;
+        removals.graph = t;
+    }
     return cmd_trace_removals_end(&removals);
 }
 
@@ -86,7 +90,8 @@ static int print_keyed(struct cmd_trace_request *r, const char *key, const char 
 
     if (rc != 0)
         return cmd_report(rc, &err);
-    cmd_trace_removals_begin(&removals, r->db);
+    cmd_trace_removals_begin(&removals, r->db, r->flags);
+    removals.key = where;
     removals.is_correlation = fmt_text_is(where.key, "correlation_id");
     if (without && removals.is_wanted)
         removals.range.from_position = position_of(r, without);
@@ -169,9 +174,12 @@ static int report_gaps(const struct cmd_trace_request *r, const esdb_trace *t) {
     return worse(report_damage(r), info.missing > 0 ? ES_EXIT_INCOMPLETE : 0);
 }
 
-static int report_open(int rc, const struct esdb_error *err, const char *id) {
-    if (rc == ESDB_ENOTFOUND)
-        return not_found(id, "no such event in the log");
+static int report_open(const struct cmd_trace_request *r, int rc, const struct esdb_error *err, const char *id) {
+    if (rc == ESDB_ENOTFOUND) {
+        const int status = cmd_trace_refuse_archived_id(r->db, r->flags, id);
+
+        return status != 0 ? status : not_found(id, "no such event");
+    }
     if (rc == ESDB_EUSAGE) {
         cmd_message("%s: %s: use a higher --max", id, err->text);
         return ES_EXIT_USAGE;
@@ -187,7 +195,7 @@ int cmd_trace_chain(struct cmd_trace_request *r, char **ids) {
     int status, rc = esdb_chain(r->lookup, fmt_text(ids[0]), r->max, &c, &err);
 
     if (rc != 0)
-        return report_open(rc, &err, ids[0]);
+        return report_open(r, rc, &err, ids[0]);
     status = print_positions(r, c.positions, c.count);
     cmd_out_flush(cmd_stdout());
     status = worse(status, report_damage(r));
@@ -276,7 +284,7 @@ static int open_trace(struct cmd_trace_request *r, enum esdb_trace_what what, co
 static int open_from_event(struct cmd_trace_request *r, enum esdb_trace_what what, const char *id, esdb_trace **out) {
     struct esdb_error err = {0};
 
-    return report_open(open_trace(r, what, id, out, &err), &err, id);
+    return report_open(r, open_trace(r, what, id, out, &err), &err, id);
 }
 
 /* Says why no direct cause was printed. */
@@ -327,7 +335,7 @@ int cmd_trace_effects(struct cmd_trace_request *r, char **ids) {
     if (status != 0)
         return status;
     status = print_nodes(r, t, ids[0]);
-    status = worse(status, check_removals(r, t, ids[0]));
+    status = worse(status, check_removals(r, t, ESDB_TRACE_EFFECTS, ids[0]));
     esdb_trace_close(t);
     return worse(status, report_damage(r));
 }
@@ -380,21 +388,36 @@ int cmd_trace_keyed(struct cmd_trace_request *r, char **ids) {
 
 /* ---- graphs ---- */
 
-/* Builds the graph for an id. Returns 0, or an exit status after a message. */
-static int open_graph(struct cmd_trace_request *r, const char *id, esdb_trace **out) {
+static int report_no_graph(const struct cmd_trace_request *r, const char *id) {
     static const char *const missing[] = {[CMD_TRACE_BY_ANY] = "no event and no correlation has this id",
-                                          [CMD_TRACE_BY_EVENT] = "no such event in the log",
+                                          [CMD_TRACE_BY_EVENT] = "no such event",
                                           [CMD_TRACE_BY_CORRELATION] = "no event has this correlation_id"};
-    struct esdb_error err = {0};
-    int rc = ESDB_ENOTFOUND;
+    int status = r->by != CMD_TRACE_BY_CORRELATION ? cmd_trace_refuse_archived_id(r->db, r->flags, id) : 0;
 
-    if (r->by != CMD_TRACE_BY_CORRELATION)
-        rc = open_trace(r, ESDB_TRACE_GRAPH, id, out, &err);
-    if (rc == ESDB_ENOTFOUND && r->by != CMD_TRACE_BY_EVENT) {
-        err = (struct esdb_error){0};
-        rc = open_trace(r, ESDB_TRACE_CORRELATION, id, out, &err);
+    if (status == 0 && r->by != CMD_TRACE_BY_EVENT) {
+        struct cmd_trace_removals removals;
+
+        cmd_trace_removals_begin(&removals, r->db, r->flags);
+        removals.key = (struct esdb_where){FMT_TEXT("correlation_id"), fmt_text(id)};
+        status = cmd_trace_removals_end(&removals);
     }
-    return rc == ESDB_ENOTFOUND ? not_found(id, missing[r->by]) : report_open(rc, &err, id);
+    return status != 0 ? status : not_found(id, missing[r->by]);
+}
+
+/* Builds the graph for an id, and sets *what to its kind. Returns 0, or an exit status after a message. */
+static int open_graph(struct cmd_trace_request *r, const char *id, enum esdb_trace_what *what, esdb_trace **out) {
+    struct esdb_error err = {0};
+
+    *what = r->by == CMD_TRACE_BY_CORRELATION ? ESDB_TRACE_CORRELATION : ESDB_TRACE_GRAPH;
+
+    int rc = open_trace(r, *what, id, out, &err);
+
+    if (rc == ESDB_ENOTFOUND && r->by == CMD_TRACE_BY_ANY) {
+        err = (struct esdb_error){0};
+        *what = ESDB_TRACE_CORRELATION;
+        rc = open_trace(r, *what, id, out, &err);
+    }
+    return rc == ESDB_ENOTFOUND ? report_no_graph(r, id) : report_open(r, rc, &err, id);
 }
 
 static int print_causes_first(struct cmd_trace_request *r, esdb_trace *t, const char *id) {
@@ -413,8 +436,9 @@ static int print_causes_first(struct cmd_trace_request *r, esdb_trace *t, const 
 
 int cmd_trace_graph(struct cmd_trace_request *r, char **ids) {
     struct cmd_out *out = cmd_stdout();
+    enum esdb_trace_what what;
     esdb_trace *t;
-    int status = open_graph(r, ids[0], &t);
+    int status = open_graph(r, ids[0], &what, &t);
 
     if (status != 0)
         return status;
@@ -431,7 +455,7 @@ int cmd_trace_graph(struct cmd_trace_request *r, char **ids) {
     else
         status = print_nodes(r, t, ids[0]);
     cmd_out_flush(out);
-    status = worse(status, check_removals(r, t, ids[0]));
+    status = worse(status, check_removals(r, t, what, ids[0]));
     status = worse(status, report_gaps(r, t));
     esdb_trace_close(t);
     return status;

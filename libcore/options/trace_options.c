@@ -9,8 +9,7 @@ const struct es_option es_trace_graph_options[] = {
     {0, "json", NULL, "stats: one JSON object", .flags = ES_BY_ADDRESS, .actions = "stats " ES_TRACE_EVENT_ACTIONS},
     {0, "max", "N", "fail if more than N events are connected; default 1000000", .flags = ES_REMOTE,
      .other_names = "--depth"},
-    {0, "no-archive", NULL, "accept a trace whose streams have archived events, which it leaves out",
-     .flags = ES_REMOTE},
+    {0, "no-archive", NULL, "accept a trace that may leave out archived events", .flags = ES_REMOTE},
     {0, "system", NULL, .help = "include events of system streams ($...)"},
     {0},
 };

@@ -135,7 +135,7 @@ END
     heard_by nobody esdb esdb-trace tree a2
     esdb-scavenge -q --no-require-snapshot --before-version 2 --archive a
     heard_by everybody 'a: has archived events' esdb-trace correlated old
-    heard_by person 'omits archives' esdb-trace correlated new
+    heard_by person 'were removed from the store' esdb-trace correlated new
 }
 
 @test "a correlation is only in doubt near the removed events of its streams" {

@@ -127,6 +127,34 @@ sql() {
     done
 }
 
+@test "a trace fails if archives have one of its events, in whatever stream" {
+    esdb-append -q -t Placed --no-data --event-id placed -m correlation_id=o order
+    esdb-append -q -t Packed --no-data --event-id packed --caused-by placed order
+    esdb-append -q -t Sent --no-data --event-id sent --caused-by packed -m actor_id=ann mail
+    esdb-append -q -t Sent --no-data --event-id other -m correlation_id=x mail
+    esdb-scavenge -q --no-require-snapshot --archive --before now mail
+    for question in 'effects packed' 'effects --all placed' 'tree placed' 'correlated o' 'stats o' 'actor ann' 'chain sent' \
+        'effects other' 'graph sent' 'graph x'; do
+        read -ra words <<<"$question"
+        run -9 esdb-trace "${words[@]}"
+        [[ $output == *'mail: has archived events'*--no-archive ]]
+    done
+    [ "$(esdb-trace effects placed --strict | jq -r .event_id)" = packed ]
+    [ "$(esdb-trace correlated o --no-archive | wc -l)" = 2 ]
+    run -4 esdb-trace chain sent --no-archive
+    run -4 esdb-trace chain nobody
+    run -4 esdb-trace correlated nothing
+
+    mv store/archive away
+    esdb-trace correlated d
+    run -9 esdb-trace correlated d --strict
+    run -9 esdb-trace chain sent
+    mv away store/archive
+    esdb-stream delete mail
+    esdb-trace tree placed --strict
+    run -4 esdb-trace chain sent
+}
+
 @test "an archived event can be a cause, unless it was erased" {
     start_server
     for place in store "$URL"; do

@@ -277,9 +277,9 @@ cycle    none'
     run_split esdb-trace path closed placed
     assert_message 4 'esdb-trace: closed is not a cause of placed'
     run_split esdb-trace path none closed
-    assert_message 4 'esdb-trace: none: no such event in the log'
+    assert_message 4 'esdb-trace: none: no such event'
     run_split esdb-trace path placed none
-    assert_message 4 'esdb-trace: none: no such event in the log'
+    assert_message 4 'esdb-trace: none: no such event'
     event orphan '"gone"' | esdb-append -q
     run_split esdb-trace path placed orphan
     assert_failure 9
@@ -293,7 +293,7 @@ esdb-trace: placed is not a known cause of orphan'
     for command in effects effects\ --all cause chain ancestors graph\ --by=event topo\ --by=event; do
         # shellcheck disable=SC2086
         run_split esdb-trace $command none
-        assert_message 4 'esdb-trace: none: no such event in the log'
+        assert_message 4 'esdb-trace: none: no such event'
     done
     for command in graph dot tree stats topo roots leaves; do
         run_split esdb-trace "$command" none
