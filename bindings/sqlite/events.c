@@ -121,16 +121,17 @@ static struct sql_range range_up_to(const struct sql_cursor *c, uint64_t distanc
     else
         q.to_position = q.from_position + distance;
     q.from_position = MAX(q.from_position, s->since_position);
-    /* With `since`, the cursor reports removals itself. Retention removes a stream's oldest events first. */
+    const bool cursor_reports = has(c, SQL_SINCE) && !(c->options.ignore & ESDB_IGNORE_REMOVALS);
+    /* Retention removes a stream's oldest events first. */
     return (struct sql_range){.query = q,
                               .has_start =
                                   s->query.from_position > 0 || s->query.from_version > 0 || s->query.since_us > 0,
-                              .only_losses = has(c, SQL_SINCE) || (s->has_first_version && sql_names_one_stream(&q))};
+                              .only_losses = cursor_reports || (s->has_first_version && sql_names_one_stream(&q))};
 }
 
 static bool may_lack_events(const struct sql_cursor *c) {
     const struct events *s = c->state;
-    return s->cursor && s->last_result >= 0 && !(c->options.ignore & ESDB_IGNORE_REMOVALS) && !has_found_all(s);
+    return s->cursor && s->last_result >= 0 && !has_found_all(s);
 }
 
 static struct sql_range range_passed(const struct sql_cursor *c) {

@@ -58,14 +58,15 @@ static int find_archived(struct sql_cursor *c, const struct sql_range *range, st
 }
 
 static int find_destroyed(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
-    const bool is_settled = c->removals.is_accepted || (c->removals.has_warned && !range->has_start);
+    const bool is_settled = c->options.ignore & ESDB_IGNORE_REMOVALS || c->removals.is_accepted ||
+                            (c->removals.has_warned && !range->has_start);
     return is_settled ? 0 : find_removals(c, range, ESDB_LACK_DESTROYED, why);
 }
 
 /* The many rounds of a join share one check of the whole store. */
 static int find_losses(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
     struct esdb_query all;
-    if (c->removals.is_done_with_losses)
+    if (c->options.ignore & ESDB_IGNORE_REMOVALS || c->removals.is_done_with_losses)
         return 0;
     if (++c->removals.loss_checks < CHECKS_BEFORE_BOUNDS)
         return esdb_range_lacks(c->db, &range->query, ESDB_LACK_LOST, why);

@@ -174,6 +174,21 @@ sql() {
     done
 }
 
+@test "ignore-removals in SQL accepts destroyed events, but not archived ones" {
+    needs_built esdb.so
+    count() { sql "SELECT count(*) FROM esdb_events('store', '$1', '', '$2') WHERE stream_id = '$3'"; }
+    run ! count '' ignore-removals account
+    [[ $output == *"account: has archived events"* ]]
+    [ "$(count '' 'ignore-removals no-archive' account)" = 3 ]
+    [ "$(count '' 'ignore-removals strict' log 2>&1)" = 3 ]
+    bookmark=$(sql "SELECT bookmark FROM esdb_end('store')")
+    seq 5 | esdb-append -q --lines -t Paid account
+    esdb-scavenge -q
+    run ! count "$bookmark" ignore-removals account
+    [[ $output == *"account: has archived events"* ]]
+    [ "$(count "$bookmark" 'ignore-removals no-archive' account)" = 3 ]
+}
+
 @test "SQL fails if it needs archived events, or if its start reaches destroyed ones" {
     needs_built esdb.so
     run ! sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'account'"
