@@ -33,6 +33,7 @@ static bool check_required(struct http_request *r) {
 bool sv_check_parameters(struct http_request *r) {
     struct http_target *t = &r->target;
     size_t given = t->pair_count;
+    bool wants_only_log = false;
 
     t->pair_count = 0;
     for (size_t i = 0; i < given; i++) {
@@ -50,14 +51,18 @@ bool sv_check_parameters(struct http_request *r) {
             return sv_invalid(r, "--%s is given twice", pair.name);
         if (argument && argument[0] != '[' && !pair.value)
             return sv_invalid(r, "--%s needs an argument", pair.name);
-        if (!argument && pair.value && es_has_word("false False 0", pair.value))
+        if (!argument && pair.value && es_has_word("false False 0", pair.value)) {
+            wants_only_log |= strcmp(pair.name, "with-archive") == 0; /* the only switch that is on by default */
             continue;
+        }
         if (!argument && pair.value && *pair.value && !es_has_word("true True 1", pair.value))
             return sv_invalid(r, "--%s: invalid value '%s'; use true, false", pair.name, pair.value);
         if (!argument || (argument[0] == '[' && pair.value && *pair.value == '\0'))
             pair.value = NULL;
         t->pairs[t->pair_count++] = pair;
     }
+    if (wants_only_log && !sv_parameter(r, "no-archive"))
+        t->pairs[t->pair_count++] = (struct http_pair){"no-archive", NULL};
     return check_required(r);
 }
 

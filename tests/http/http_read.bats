@@ -95,11 +95,15 @@ same_as() {
         cmp body all
         expect 200 GET "$path?no-archive&count"
         assert_output 1
+        expect 200 GET "$path?with-archive=false&no-archive=false&count"
+        assert_output 1
         expect 400 GET "$path?with-archive&follow"
     done
     for path in /state/s /state; do
         expect 200 GET "$path?with-archive=true&count=true"
         assert_output 3
+        expect 200 GET "$path?with-archive=false&count=true"
+        assert_output 1
         expect 400 GET "$path?with-archive=exec:true"
     done
     expect 200 GET /openapi.json
