@@ -238,6 +238,10 @@ int es_fold_offer_kinds(esdb_fold *f, esdb *db, struct esdb_text stream, uint64_
 int es_fold_provide_events(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct esdb_text *names,
                            size_t count, bool are_lacks_known, struct esdb_error *err);
 
+/* Call it after a read with archives. The archived copies of a link go with their sources, and only the next scavenge records
+ * their versions as erased. Until then, this keeps them from counting as missing, if the stream has lost nothing else. */
+void es_fold_excuse_hidden_copies(esdb_fold *f, esdb *db, const struct esdb_query *q);
+
 /* Closes the archives that the fold has opened. */
 void es_fold_release_archives(esdb_fold *f);
 

@@ -271,6 +271,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = es_fold_provide_events(f, db, &rest, names, count, finds_lacks, err);
     if (rc == 0 && rest.from_version <= rest.to_version)
         rc = read_events(f, db, &rest, err);
+    if (rc == 0)
+        es_fold_excuse_hidden_copies(f, db, &now);
     if (rc == 0 && names && (per_stream || of_one) && q->as_of == UINT64_MAX && q->to_version == UINT64_MAX)
         rc = complete(f, db, names, count, err);
     if (rc == 0 && takes_streams_whole && f->count > 0)

@@ -96,6 +96,33 @@ each_fold() {
     gives 3 --all --sum .data.n --as-of pos:1
 }
 
+# An erasure compacts the log.
+compact() {
+    esdb-append -q -t U --no-data --event-id unused other
+    esdb-scavenge -q --archive=cold --erase unused
+}
+
+@test "the past of a stream is read from its archives after the stream was deleted" {
+    archive a
+    compact
+    esdb-stream delete a
+    gives 7 a --reduce "$ADD" --as-of pos:2
+    gives 7 a --sum .data.n --as-of pos:2
+}
+
+@test "a fold of a link leaves out the archived copies of a permanently deleted stream at once" {
+    put a 16
+    for name in copy lossy; do esdb-link create $name '?' --jq .; done
+    esdb-link run --once
+    expire --link lossy
+    put a 32
+    esdb-link run --once
+    for name in copy lossy; do archive --link $name; done
+    esdb-stream delete --hard --confirm b b
+    gives 55 --link copy --reduce "$ADD"
+    refuses 'were removed' --link lossy --reduce "$ADD"
+}
+
 @test "archives of one stream do not make up for the removed events of another" {
     put b 16
     esdb-fold --all --sum .data.n --name all
