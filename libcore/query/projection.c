@@ -251,7 +251,11 @@ static int check_stream_whole(esdb *db, struct esdb_text stream, uint64_t since,
         rc = es_tombstones_of(db, stream, UINT64_MAX, &now, err);
     if (rc < 0)
         return rc;
-    const uint64_t needed = MAX(then.truncated_before, now.deleted_before);
+    uint64_t needed = MAX(then.truncated_before, now.deleted_before);
+    /* No state needs erased versions. A restore marks those that it skips as erased too. */
+    for (uint64_t from, to; now.erased.len > 0 && fmt_tombstone_next_erased(&now.erased, &from, &to);)
+        if (from <= needed && needed <= to)
+            needed = to + 1;
     if (now.truncated_before <= needed)
         return 0;
     if (!with_archive || now.archived_from > needed)

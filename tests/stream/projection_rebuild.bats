@@ -199,3 +199,12 @@ keep_one() {
     run -9 esdb-fold --per-stream --as-of pos:4 a b
     run -0 esdb-fold --per-stream --as-of pos:4 b
 }
+
+@test "a truncation of erased versions does not keep a projection from being rebuilt" {
+    put a 1 2 4
+    sum a
+    esdb-scavenge -q --erase a.1
+    esdb-stream truncate --before 1 a
+    run -0 sum
+    assert_output 6
+}
