@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "libcore/append/roll.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/index/unexpired.h"
 #include "libcore/os/clock.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/visible_append.h"
 #include "libcore/stream/delete.h"
 
 int es_link_open_tombstones(esdb *db, struct es_tombstones **out, struct esdb_error *err) {
@@ -56,7 +56,6 @@ static void put_ranges(struct es_buffer *out, struct es_buffer *ranges) {
 static int append_state(esdb *db, struct esdb_text stream, const struct es_stream_tombstones *state,
                         struct esdb_error *err) {
     char meta[FMT_NAME_ROOM];
-    struct esdb_receipt receipt;
     esdb_batch *b;
     int rc = esdb_batch_open(&b);
     if (rc < 0)
@@ -65,9 +64,7 @@ static int append_state(esdb *db, struct esdb_text stream, const struct es_strea
     if (rc == 0)
         rc = es_tombstone_add(b, stream, FMT_TOMBSTONE_TRUNCATED, state, 0, err);
     if (rc == 0)
-        rc = esdb_append(db, b, ESDB_USE_RESERVE, &receipt, err);
-    if (rc == 0 && db->settings.replicated)
-        rc = es_await_visible(db, receipt.frame_index, err);
+        rc = es_append_visibly(db, b, err);
     esdb_batch_close(b);
     return rc;
 }

@@ -3,14 +3,15 @@
 
 #include <errno.h>
 
-#include "libcore/append/roll.h"
+#include "format/text/compare.h"
 #include "libcore/base/error.h"
+#include "libcore/files/handle.h"
+#include "libcore/store/visible_append.h"
 
 int es_erasure_stream_append(esdb *db, struct esdb_text stream, int64_t version, const char *type,
                              const struct es_buffer *data, struct esdb_error *err) {
     const struct esdb_new_event e = {
         .stream_id = stream, .event_type = fmt_text(type), .data = es_buffer_text(data), .system = true};
-    struct esdb_receipt receipt;
     esdb_batch *b = NULL;
     int rc = data->failed || esdb_batch_open(&b) < 0 ? es_fail(err, -ENOMEM, "%s", db->path) : 0;
     if (rc == 0 && version != ESDB_ANY)
@@ -18,9 +19,7 @@ int es_erasure_stream_append(esdb *db, struct esdb_text stream, int64_t version,
     if (rc == 0)
         rc = esdb_batch_add(b, &e, err);
     if (rc == 0)
-        rc = esdb_append(db, b, ESDB_USE_RESERVE, &receipt, err);
-    if (rc == 0 && db->settings.replicated)
-        rc = es_await_visible(db, receipt.frame_index, err);
+        rc = es_append_visibly(db, b, err);
     esdb_batch_close(b);
     return rc;
 }
