@@ -16,6 +16,7 @@
 #include "libcore/query/link_snapshot.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 
 /* One check. */
 struct past {
@@ -79,6 +80,27 @@ static uint64_t first_needed(const struct past *p, struct esdb_text stream) {
     return first > p->q->from_version ? first : p->q->from_version;
 }
 
+static int stop_at_any(void *unused, const struct es_removal *r, struct esdb_error *err) {
+    (void)unused, (void)r, (void)err;
+    return ESDB_END;
+}
+
+/* Returns whether a version that has left no trace may have existed at as_of, judging by the record of its removal. */
+static bool may_have_existed(const struct past *p, struct esdb_text stream, uint64_t version) {
+    struct esdb_query q = es_stream_query(&stream, 0);
+    struct es_stream_filter filter;
+    struct es_event_trace trace;
+    q.from_version = q.to_version = version;
+    q.to_position = p->q->as_of;
+    if (es_stream_trace(p->db, stream, version, &trace, NULL) == 0)
+        return false;
+    if (es_stream_filter_init(&filter, &q, NULL) < 0)
+        return true;
+    const int rc = es_removals_each(p->db, &filter, &q, 0, UINT64_MAX, stop_at_any, NULL, NULL);
+    es_stream_filter_release(&filter);
+    return rc != 0;
+}
+
 /* Sets *gone if an event was erased since. The trace that an erased event leaves shows when it was appended. */
 static int erased_since(const struct past *p, struct esdb_text stream, bool *gone, struct esdb_error *err) {
     size_t count;
@@ -87,9 +109,12 @@ static int erased_since(const struct past *p, struct esdb_text stream, bool *gon
     const struct es_version_range *r = es_tombstones_ranges(p->now, stream, &count);
     int rc = count > 0 ? es_stream_version_before(p->db, stream, p->q->as_of + 1, &last, err) : 0;
     for (size_t i = 0; rc == 0 && there && i < count; i++)
-        for (uint64_t v = r[i].from; rc == 0 && there && v <= MIN(r[i].to, p->q->to_version) && (int64_t)v <= last; v++)
+        for (uint64_t v = r[i].from; rc == 0 && there && v <= MIN(r[i].to, p->q->to_version); v++) {
+            if ((int64_t)v > last && !may_have_existed(p, stream, v))
+                break;
             if (v >= first_needed(p, stream) && !es_tombstones_hides(p->then, stream, v))
                 rc = is_there(p, stream, v, &there, err);
+        }
     *gone = !there;
     return rc;
 }

@@ -167,3 +167,11 @@ compact() {
     run esdb-doctor
     refute_output --partial 'was begun without'
 }
+
+@test "the past is refused if one of its archived events was erased since" {
+    put a 16
+    archive a
+    esdb-scavenge -q --archive=cold --erase "$(esdb-read a --versions 1 | jq -r .event_id)"
+    refuses 'have since been removed' a --reduce "$ADD" --as-of pos:1
+    run -9 esdb-read a --as-of pos:1
+}
