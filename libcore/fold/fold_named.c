@@ -203,6 +203,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         return es_fail_stream(err, ESDB_EUSAGE, n->name,
                               "its state was computed with different options or a different program");
     n->made.passed = n->info.position > n->made.position ? n->info.position : n->made.position;
+    n->made.name = n->name;
     n->made.saved_us = e->epoch_us;
     if (es_sources_read(&n->made.sources, e->data, n->made.query) < 0)
         return es_fail(err, -ENOMEM, "%s", n->room);

@@ -9,11 +9,14 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/condition.h"
+#include "libcore/base/each.h"
+#include "libcore/base/pool.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/link_snapshot.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/projection.h"
@@ -91,36 +94,53 @@ static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool 
 /* ---- snapshots ---- */
 
 struct saved {
-    uint64_t version, of; /* in "$snapshot:STREAM", and of the stream */
+    uint64_t version, of;  /* in "$snapshot:STREAM", and of the stream */
+    struct esdb_text fold; /* only during the search */
     bool stale;
 };
 
+struct snapshot_search {
+    struct esdb_text stream;
+    struct es_buffer *all; /* struct saved */
+    struct es_pool folds;
+};
+
+static void apply_erasure(const struct snapshot_search *search, const struct esdb_event *record) {
+    struct es_erased_event erased;
+    if (!es_erased_event_read(record, &erased))
+        return;
+    const struct esdb_text kept = es_kept_states_of(record);
+    for (ES_EACH(saved, s, *search->all))
+        s->stale |=
+            s->of >= erased.version && !es_kept_states_include(kept, (struct es_saved_state){search->stream, s->fold});
+}
+
 /* Processes the next event of "$snapshot:STREAM" or "$meta:STREAM". */
 static int follow(void *context, const struct esdb_event *e) {
-    struct es_buffer *all = context;
-    struct saved *s = (struct saved *)(void *)all->at;
+    struct snapshot_search *search = context;
     struct fmt_event f = as_stored(e);
     struct fmt_snapshot snapshot;
-    struct es_erased_event erased;
     if (fmt_is_meta(e->stream_id)) {
-        if (es_erased_event_read(e, &erased))
-            for (size_t i = 0; i < all->len / sizeof *s; i++)
-                s[i].stale |= s[i].of >= erased.version;
+        apply_erasure(search, e);
         return 0;
     }
     if (!fmt_snapshot_decode(&f, &snapshot) || snapshot.deletes)
         return 0;
-    return es_buffer_add(all, &(struct saved){e->version, snapshot.version, false}, sizeof *s);
+    struct saved s = {e->version, snapshot.version, fmt_json_get(snapshot.metadata, "fold"), false};
+    const int rc = s.fold.len > 0 ? es_pool_keep(&search->folds, &s.fold) : 0;
+    return rc == 0 ? es_buffer_add(search->all, &s, sizeof s) : rc;
 }
 
-/* Fills *out (struct saved) with the snapshots that were saved before an erasure and cover the erased version. */
+/* Fills *out (struct saved) with the snapshots that were saved before an erasure and cover the erased version, unless it keeps them. */
 static int find_stale_snapshots(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     char names[2][FMT_NAME_ROOM];
     const struct esdb_text streams[] = {fmt_name_join(names[0], FMT_SNAPSHOT_PREFIX, stream),
                                         fmt_name_join(names[1], FMT_META_PREFIX, stream)};
     struct esdb_query q = es_stream_query(streams, ESDB_WITH_SYSTEM | ES_WITH_HIDDEN);
     q.stream_count = 2;
-    int rc = es_each_event(db, &q, follow, out, err);
+    struct snapshot_search search = {.stream = stream, .all = out};
+    int rc = es_each_event(db, &q, follow, &search, err);
+    es_pool_release(&search.folds);
     struct saved *s = (struct saved *)(void *)out->at;
     size_t kept = 0;
     for (size_t i = 0; i < out->len / sizeof *s; i++)
@@ -171,7 +191,8 @@ static int snapshot_is_stale(struct es_copies *c, const struct fmt_event *e, boo
 /* ---- any copy ---- */
 
 static int state_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {
-    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, e->data, e->epoch_us, out, err);
+    const struct esdb_text name = fmt_name_after(e->stream_id, FMT_FOLD_PREFIX);
+    return e->flags & FMT_EVENT_BINARY ? 0 : es_projection_is_erased(c->db, name, e->data, e->epoch_us, out, err);
 }
 
 static int link_copy_is_stale(struct es_copies *c, const struct fmt_event *e, bool *out, struct esdb_error *err) {

@@ -10,6 +10,7 @@
 #include "libcore/index/link_stream.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/forgotten_streams.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/one_event.h"
 
 #define LINKS_MAX 64u /* that one walk follows; deleted links can form a cycle */
@@ -127,6 +128,7 @@ struct check {
     uint64_t position; /* earlier erasures are not in the state */
     uint64_t saved_us; /* nor are newer events */
     bool is_snapshot;
+    struct es_saved_state snapshot;
     struct es_stream_filter streams; /* of one selector */
     struct es_forgotten_streams forgotten;
     bool is_erased;
@@ -136,6 +138,8 @@ static int check_erasure(void *context, const struct esdb_event *e) {
     struct check *c = context;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_erased_event erased; /* of a permanent deletion: time 0 */
+    if (c->is_snapshot && es_kept_states_include(es_kept_states_of(e), c->snapshot))
+        return 0;
     (void)es_erased_event_read(e, &erased);
     if (!fmt_is_system(stream))
         c->is_erased = erased.epoch_us <= c->saved_us && es_stream_filter_wants(&c->streams, stream);
@@ -190,10 +194,14 @@ int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, st
     *out = false;
     if (!fmt_snapshot_decode(e, &s) || s.deletes)
         return 0;
-    int rc = es_stream_find_begin(db, fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX), UINT64_MAX, &begin, err);
+    const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
+    int rc = es_stream_find_begin(db, stream, UINT64_MAX, &begin, err);
     if (rc < 0)
         return rc;
-    struct check c = {
-        .position = s.checked, .saved_us = e->epoch_us, .is_snapshot = true, .is_erased = s.version < begin};
+    struct check c = {.position = s.checked,
+                      .saved_us = e->epoch_us,
+                      .is_snapshot = true,
+                      .snapshot = {stream, fmt_json_get(s.metadata, "fold")},
+                      .is_erased = s.version < begin};
     return check_sources(db, &c, s.sources, out, err);
 }

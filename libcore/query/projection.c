@@ -11,6 +11,7 @@
 #include "libcore/index/copy_source.h"
 #include "libcore/query/erased_event.h"
 #include "libcore/query/forgotten_streams.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/selected_tombstones.h"
@@ -120,9 +121,12 @@ bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct e
     return es_stream_trace(db, stream, version, &trace, NULL) != 0 || trace.position < p->position;
 }
 
+/* An erasure keeps only a state that was saved before it. A run that it interrupts begins again from that one. */
 static int check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
     struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
     const bool is_hash = fmt_is_system(stream);
+    if (!c->p->is_unsaved && es_kept_states_include(es_kept_states_of(e), (struct es_saved_state){.name = c->p->name}))
+        return 0;
     if (is_hash && !c->p->is_unsaved)
         return es_forgotten_streams_add(&c->forgotten, &c->streams, e, c->p->position);
     (void)es_erased_event_read(e, &erased);
@@ -196,8 +200,9 @@ int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *
     return rc;
 }
 
-int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, bool *out, struct esdb_error *err) {
-    struct es_projection p = {.saved_us = saved_us};
+int es_projection_is_erased(esdb *db, struct esdb_text name, struct esdb_text data, uint64_t saved_us, bool *out,
+                            struct esdb_error *err) {
+    struct es_projection p = {.name = name, .saved_us = saved_us};
     enum es_stale stale = ES_NOT_STALE;
     struct esdb_text json;
     esdb_selector *selector;

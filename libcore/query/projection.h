@@ -28,6 +28,7 @@ int es_sources_put(const struct es_sources *s, struct es_buffer *out);
 
 struct es_projection {
     const struct esdb_query *query; /* borrowed */
+    struct esdb_text name;          /* borrowed */
     struct es_sources sources;
     uint64_t position; /* the state is that of the store when it ended here */
     uint64_t passed;   /* not lower: later runs found nothing to fold up to here */
@@ -58,7 +59,8 @@ enum es_stale {
 int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *out, struct esdb_error *err);
 
 /* Sets *out if the data of a state that was saved at that time gives ES_STALE_BY_ERASURE. */
-int es_projection_is_erased(esdb *db, struct esdb_text data, uint64_t saved_us, bool *out, struct esdb_error *err);
+int es_projection_is_erased(esdb *db, struct esdb_text name, struct esdb_text data, uint64_t saved_us, bool *out,
+                            struct esdb_error *err);
 
 /* Sets *out if retention has removed events that the projection has yet to fold. */
 int es_projection_is_overtaken(esdb *db, const struct es_projection *p, bool *out, struct esdb_error *err);

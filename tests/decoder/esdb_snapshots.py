@@ -91,11 +91,21 @@ class Snapshot:
                 f'{metadata},"{"state" if is_json else "state_base64"}":{shown}}}')
 
 
+def outlasts(s: Snapshot, stream: str, erasure: object) -> bool:
+    """Whether the snapshot still counts after an $event-erased with this data (S5, and "Kept states")."""
+    if not isinstance(erasure, dict) or not isinstance(erasure.get("version"), int) or s.version < erasure["version"]:
+        return True
+    fold = json.loads(members(s.metadata or "").get("fold", "null"))
+    return any(kept.get("stream_id") == stream and kept.get("fold") == fold for kept in erasure.get("kept", []))
+
+
 def count(events, stream):
-    """{version: snapshot} for the snapshots in effect (S1, S2)."""
+    """{version: snapshot} for the snapshots in effect (S1, S2, S5)."""
     deleted_before, closed = life_of(events, stream)
-    found = {}
+    saved = []
     for line, e in events:
+        if e["stream_id"] == "$meta:" + stream and e["event_type"] == "$event-erased":
+            saved = [s for s in saved if outlasts(s, stream, e.get("data"))]
         if e["stream_id"] != "$snapshot:" + stream:
             continue
         try:
@@ -103,10 +113,10 @@ def count(events, stream):
         except ValueError:
             continue
         if e["event_type"] == "$snapshot-deleted":
-            found = {v: other for v, other in found.items() if not s.first <= v <= s.last}
-        else:
-            found[s.version] = s if s.since == deleted_before else found.get(s.version)
-    return {v: s for v, s in found.items() if s and v >= deleted_before and not closed}
+            saved = [other for other in saved if not s.first <= other.version <= s.last]
+        elif s.since == deleted_before:
+            saved.append(s)
+    return {s.version: s for s in saved if s.version >= deleted_before and not closed}
 
 
 def main():
