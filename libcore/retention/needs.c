@@ -82,6 +82,7 @@ struct selection {
     const struct es_loss *loss;
     struct esdb_text stream;
     bool of_erased;
+    bool with_stale;
 };
 
 static int is_selected(const void *context, const struct esdb_event *e, const struct fmt_snapshot *s,
@@ -99,8 +100,8 @@ static int is_selected(const void *context, const struct esdb_event *e, const st
 
 static int collect(esdb *db, const struct selection *selection, struct es_snapshot_kinds *out, struct esdb_error *err) {
     struct es_snapshot_walk w;
-    int rc = selection->of_erased ? es_snapshot_walk_init_with_stale(&w, db, selection->stream, err)
-                                  : es_snapshot_walk_init(&w, db, selection->stream, UINT64_MAX, err);
+    int rc = selection->with_stale ? es_snapshot_walk_init_with_stale(&w, db, selection->stream, err)
+                                   : es_snapshot_walk_init(&w, db, selection->stream, UINT64_MAX, err);
     out->db = db;
     out->as_of = UINT64_MAX;
     if (rc == 0)
@@ -131,12 +132,28 @@ static void answer_for_expiry(const struct question *q, const struct es_snapshot
         q->fn(q->context, &(struct es_need){need, kind->fold, q->loss->stream, next});
 }
 
+/* Returns whether the log and the archives have all events of the stream from a version on. */
+static bool can_read_from(esdb *db, struct esdb_text stream, const struct es_snapshot_kinds *k, uint64_t version) {
+    struct esdb_query rest = es_stream_query(&stream, 0);
+    rest.from_version = version;
+    return version >= k->first || es_archives_complete(db, &rest);
+}
+
+/* Returns the version from which the reader of a kind must go on with the given snapshots. */
+static uint64_t first_needed(const struct es_snapshot_kinds *k, const struct es_snapshot_kind *reader) {
+    for (ES_EACH(es_snapshot_kind, own, k->list))
+        if (own->is_aggregate == reader->is_aggregate && fmt_text_equal(own->fold, reader->fold) &&
+            own->fitting.end > 0)
+            return own->fitting.end;
+    return k->begin;
+}
+
 static int ask_erased_snapshots(const struct question *q, struct es_needs *n, struct esdb_text stream,
                                 struct esdb_error *err) {
-    const int rc = collect(q->db, &(struct selection){q->loss, stream, true}, &n->erased, err);
+    const int rc = collect(q->db, &(struct selection){q->loss, stream, true, !n->asks_first}, &n->erased, err);
     for (ES_EACH(es_snapshot_kind, kind, n->erased.list))
-        if (rc == 0 && !kind->is_replaced && es_snapshot_is_followed(&n->erased, kind->latest) &&
-            !es_snapshot_kinds_serve(&n->kept, kind))
+        if (rc == 0 && !kind->is_replaced && can_read_from(q->db, stream, &n->erased, kind->latest.end) &&
+            !can_read_from(q->db, stream, &n->kept, first_needed(&n->kept, kind)))
             q->fn(q->context, &(struct es_need){ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first});
     return rc;
 }
@@ -149,7 +166,7 @@ static int ask_snapshots(const struct question *q, struct es_needs *n, struct es
         return rc;
     if (q->loss->kind != ES_LOSS_REMOVAL && tombstones.truncated_before <= es_stream_begin(stream, &tombstones))
         return 0; /* any state can be computed from the log */
-    rc = collect(q->db, &(struct selection){q->loss, stream, false}, &n->kept, err);
+    rc = collect(q->db, &(struct selection){q->loss, stream, false, false}, &n->kept, err);
     if (rc != 0)
         return rc;
     if (q->loss->kind == ES_LOSS_ERASURE)
@@ -196,8 +213,11 @@ static int ask_projection(const struct question *q, struct es_saved_projection *
         if (es_projection_is_older(&p->made, loss->epoch_us) ||
             !es_projection_may_contain(q->db, &p->made, &p->streams, loss->stream, loss->from))
             return 0;
-        const int rc = es_saved_projection_check(q->db, p, err);
-        if (p->lacks_events)
+        int rc = es_saved_projection_check(q->db, p, err);
+        bool lacks_events = p->lacks_events;
+        if (lacks_events && loss->before == UINT64_MAX) /* a rebuild needs nothing of a stream that is gone */
+            rc = es_saved_projection_lacks_others(q->db, p, loss->stream, &lacks_events, err);
+        if (lacks_events)
             answer(q, ES_NEED_REBUILD, fmt_text(p->name), loss->from);
         return rc;
     }
@@ -218,7 +238,7 @@ static int ask_projections(const struct question *q, struct es_needs *n, struct 
     if (rc != 0)
         es_saved_projections_release(&n->projections);
     for (ES_EACH(es_saved_projection, p, n->projections))
-        if (rc == 0)
+        if (rc == 0 && !(n->asks_first && q->loss->kind == ES_LOSS_ERASURE && p->is_discarded))
             rc = ask_projection(q, p, err);
     return rc;
 }

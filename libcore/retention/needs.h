@@ -9,6 +9,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/pool.h"
 #include "libcore/base/warning.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/snapshot/kinds.h"
 
 /* The versions from .. before - 1 of a stream. */
@@ -47,6 +48,8 @@ struct es_need {
 struct es_needs {
     esdb *db;
     const struct es_holds *holds; /* borrowed; only for ES_NEED_CONSUMER */
+    bool asks_first; /* the erasures are yet to be recorded, so states that others have discarded do not count */
+    struct esdb_text spared; /* borrowed: the states that es_needs_note() leaves out (query/kept_states.h) */
     bool has_projections, has_links;
     struct esdb_text *links; /* their streams */
     size_t link_count;
@@ -57,6 +60,12 @@ struct es_needs {
     struct esdb_error doubt;               /* why es_needs_note() could not tell */
 };
 void es_needs_release(struct es_needs *n);
+
+/* Returns the projection or the snapshots that have a need among ES_NEEDS_OF_STATES. */
+static inline struct es_saved_state es_need_state(const struct es_need *need) {
+    const bool is_projection = need->kind & (ES_NEED_PROJECTION | ES_NEED_REBUILD);
+    return (struct es_saved_state){is_projection ? FMT_TEXT("") : need->stream, need->name};
+}
 
 /* The name of a consumer is valid as long as the holds, and other texts during the call. */
 typedef void es_need_fn(void *context, const struct es_need *need);

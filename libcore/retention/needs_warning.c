@@ -74,6 +74,8 @@ static void note(void *context, const struct es_need *need) {
     const struct noting *noting = context;
     struct es_needs *n = noting->needs;
     struct noted added = {.need = *need, .is_erased = noting->erases};
+    if (es_kept_states_include(n->spared, es_need_state(need)))
+        return;
     for (ES_EACH(noted, known, n->noted)) {
         const bool is_same_stream = fmt_text_equal(known->need.stream, need->stream);
         if (known->need.kind != need->kind || !fmt_text_equal(known->need.name, need->name))
@@ -159,9 +161,11 @@ void es_needs_warn_of_plan(esdb *db, const esdb_plan *p, bool is_dry_run) {
     es_needs_release(&needs);
 }
 
-static int note_erasure(void *needs, const struct esdb_event *record) {
+static int note_erasure(void *context, const struct esdb_event *record) {
+    struct es_needs *needs = context;
     const struct esdb_text stream = fmt_name_after(record->stream_id, FMT_META_PREFIX);
     struct es_erased_event erased;
+    needs->spared = es_kept_states_of(record);
     if (!fmt_is_system(stream) && es_erased_event_read(record, &erased))
         es_needs_note(needs,
                       &(struct es_loss){ES_LOSS_ERASURE, stream, erased.version, erased.version + 1, erased.epoch_us});

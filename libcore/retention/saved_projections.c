@@ -31,7 +31,7 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
     bool schemas_differ = false;
     uint64_t created_us;
     if (!data.at || !es_json_number(data, "created_us", &created_us) || created_us != sub->record.created_us) {
-        p->must_rebuild = true;
+        p->must_rebuild = p->is_discarded = true;
         if (sub->state.position > sub->record.start)
             p->has_had_state = true;
         else /* the next run is a beginning, for which no earlier consent counts */
@@ -44,9 +44,12 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
     p->made.passed = MAX(sub->state.position, p->made.position);
     if (es_sources_read(&p->made.sources, data, p->made.query) < 0)
         return es_fail(err, -ENOMEM, "%s", p->name);
-    int rc = es_projection_check(sub->db, &p->made, &stale, err);
+    struct es_projection named = p->made; /* *p is yet to be moved, so it cannot point to its own name */
+    named.name = fmt_text(p->name);
+    int rc = es_projection_check(sub->db, &named, &stale, err);
     if (rc == 0)
         rc = es_schemas_compare(sub->db, p->made.query, p->made.position, &schemas_differ, err);
+    p->is_discarded = stale == ES_STALE_BY_ERASURE;
     p->must_rebuild = stale != ES_NOT_STALE || schemas_differ;
     return rc;
 }
@@ -122,38 +125,55 @@ void es_saved_projections_release(struct es_buffer *all) {
     es_buffer_release(all);
 }
 
-/* Returns whether a run would find all that was archived of the events from this position on. */
-static bool finds_archives(esdb *db, const struct es_saved_projection *p, uint64_t from_position) {
-    struct esdb_query q = *p->made.query;
+/* Returns whether a run would find all that was archived of the events. */
+static bool finds_archives(esdb *db, const struct esdb_query *q) {
     esdb_archive *a;
-    q.from_position = from_position;
     if (esdb_archive_open(db, NULL, ESDB_SEARCH_ARCHIVES, &a, NULL) != 0)
         return false;
-    const bool finds = es_archive_check_deleted(a, &q, &(struct es_needed_versions){0}, NULL) == 0 &&
-                       esdb_archive_is_whole(a, &q, NULL) == 0;
+    const bool finds = es_archive_check_deleted(a, q, &(struct es_needed_versions){0}, NULL) == 0 &&
+                       esdb_archive_is_whole(a, q, NULL) == 0;
     esdb_archive_close(a);
     return finds;
 }
 
-static bool can_catch_up_from_archives(esdb *db, const struct es_saved_projection *p) {
+bool es_archives_complete(esdb *db, const struct esdb_query *q) {
     struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true};
+    return es_range_check(db, q, &check, NULL) == 0 && finds_archives(db, q);
+}
+
+static bool can_catch_up_from_archives(esdb *db, const struct es_saved_projection *p) {
     struct esdb_query unread = *p->made.query;
     unread.from_position = p->made.passed;
-    return es_range_check(db, &unread, &check, NULL) == 0 && finds_archives(db, p, p->made.passed);
+    return es_archives_complete(db, &unread);
+}
+
+/* excepted: as for es_projection_check_whole(). Like a rebuild, this does not miss events of types that are not selected. */
+static int find_lack(esdb *db, const struct es_saved_projection *p, const char *excepted, bool *out,
+                     struct esdb_error *err) {
+    const struct esdb_query *q = p->made.query;
+    struct esdb_error why = {0};
+    const int rc = es_projection_check_whole(db, q, p->made_since, false, excepted, &why);
+    *out = false;
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    if (es_projection_check_whole(db, q, p->made_since, true, excepted, NULL) == 0)
+        *out = !finds_archives(db, q);
+    else
+        *out = q->type_count == 0 || es_may_select_system(q) || !es_archives_complete(db, q);
+    return 0;
 }
 
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err) {
-    struct esdb_error why = {0};
-    if (p->is_checked)
-        return 0;
-    const int rc = es_projection_check_whole(db, p->made.query, p->made_since, false, "", &why);
-    if (rc != 0 && rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &why);
-    p->is_checked = true;
-    p->lacks_events =
-        rc == ESDB_EINCOMPLETE &&
-        (es_projection_check_whole(db, p->made.query, p->made_since, true, "", NULL) != 0 || !finds_archives(db, p, 0));
-    return 0;
+    const int rc = p->is_checked ? 0 : find_lack(db, p, "", &p->lacks_events, err);
+    p->is_checked = rc == 0;
+    return rc;
+}
+
+int es_saved_projection_lacks_others(esdb *db, const struct es_saved_projection *p, struct esdb_text stream, bool *out,
+                                     struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    snprintf(name, sizeof name, "%.*s", (int)stream.len, stream.at);
+    return find_lack(db, p, name, out, err);
 }
 
 int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct esdb_error *err) {

@@ -15,6 +15,7 @@ struct es_saved_projection {
     uint64_t made_since;       /* this and the next: as in struct es_sub_record */
     bool accepts_removals;
     bool must_rebuild;
+    bool is_discarded;             /* its state is gone, or an erasure has made it stale */
     bool has_had_state;            /* known although the state is gone */
     bool is_checked, lacks_events; /* see es_saved_projection_check() */
 };
@@ -25,6 +26,13 @@ void es_saved_projections_release(struct es_buffer *all);
 
 /* Sets p->lacks_events if the log and the archives no longer have all the events that its state was made from. */
 int es_saved_projection_check(esdb *db, struct es_saved_projection *p, struct esdb_error *err);
+
+/* Sets *out if they would not have them either once a stream is permanently deleted. */
+int es_saved_projection_lacks_others(esdb *db, const struct es_saved_projection *p, struct esdb_text stream, bool *out,
+                                     struct esdb_error *err);
+
+/* Returns whether a fold would find every removed event of the query in archives. */
+bool es_archives_complete(esdb *db, const struct esdb_query *q);
 
 /* Sets *out if the subscription is a projection that lacks events, either to go on or to be rebuilt. The caller knows
  * that it has had a state, of which a restore can leave no sign. */
