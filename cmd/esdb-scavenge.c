@@ -11,6 +11,7 @@
 #include "cmd/scavenge/repetition.h"
 #include "cmd/scavenge/scavenge.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/consent_option.h"
 #include "cmd/select/link_option.h"
 #include "cmd/select/query_options.h"
 #include "format/system_streams.h"
@@ -68,6 +69,7 @@ static const struct cmd_tool tool = {
         "Events are kept until a snapshot covers them and all subscriptions have processed them. A policy needs no\n"
         "snapshot for a stream that never had one, such as a log. Exit 9: events were kept for either reason, the\n"
         "store stays over a size limit, or erased events may remain in archives that were not examined.\n"
+        "An erasure that would destroy the only copy of a state changes nothing, and also exits with 9.\n"
         "Exit 4: a named stream does not exist.\n"
         "On a remote store, only erasing (admin/erase), the policies and --compact-only (admin/scavenge) can be used;\n"
         "the server's configuration decides on archives and compression.",
@@ -108,6 +110,8 @@ static void take_steps(struct cmd_scavenge_request *q) {
         q->ids[q->id_count++] = g->value;
     }
     q->erases = q->id_count > 0 || cmd_has("erase-selected");
+    q->consent = cmd_consent(&q->kept_states);
+    q->consent.without_snapshot = q->r.without_snapshot; /* a later --require-snapshot takes it back */
     q->source = cmd_text("source");
     q->reason = cmd_text("reason");
     q->dry_run = cmd_has("dry-run");
@@ -216,6 +220,8 @@ static void check(const struct cmd_scavenge_request *q, char *const *operands, i
     cmd_refuse_both("allow-kept", "erase");
     cmd_refuse_both("allow-kept", "erase-selected");
     cmd_require("source", "erase");
+    if (!cmd_has("erase-selected"))
+        cmd_require("keep-state", "erase");
     if (patterns > 0 && q->all)
         cmd_usage_error("--all and a PATTERN are mutually exclusive; use only one of them");
     if (q->has_rule && patterns == 0 && !q->all)
@@ -373,5 +379,6 @@ int main(int argc, char **argv) {
     }
     free(names);
     free(q.ids);
+    free(q.kept_states);
     return cmd_finish(status);
 }

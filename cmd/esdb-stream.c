@@ -18,7 +18,7 @@ static const struct cmd_tool tool = {
                 "exists STREAM...\n"
                 "delete [options] STREAM\n"
                 "undelete STREAM\n"
-                "truncate --before VERSION STREAM\n"
+                "truncate --before VERSION [options] STREAM\n"
                 "set [options] [PATTERN]\n"
                 "partition [--json] STREAM... N\n"
                 "hash [--seed N] [--json] STREAM...",
@@ -57,6 +57,8 @@ static const struct cmd_tool tool = {
         "Such an append can expect no-stream or the last version, but not exists. undelete makes all events visible "
         "again.\n"
         "truncate permanently hides older events; the stream continues to exist.\n"
+        "Exit 9, and nothing changes: a stopped subscription or a saved state needs the events of truncate, or\n"
+        "delete --hard would destroy the only copy of a state.\n"
         "All three append events to $meta:STREAM, so the hidden events can still be read as of an earlier position.",
     .groups = es_stream_groups,
     .statuses = CMD_STATUS_READ | CMD_STATUS(3) | CMD_STATUS(8) | CMD_STATUS(9) | CMD_STATUS(10),
@@ -100,6 +102,9 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
     if (r->hard && !confirm)
         cmd_usage_error("--hard is permanent and requires --confirm=%s", ES_SHELL_WORD(stream));
     cmd_require("confirm", "hard");
+    cmd_require("keep-state", "hard");
+    if (r->action == DELETE)
+        cmd_require("no-require-snapshot", "hard");
     if (confirm && strcmp(confirm, stream) != 0)
         cmd_usage_error("--confirm=%s does not match STREAM %s: nothing was deleted; give the same name twice", confirm,
                         stream);

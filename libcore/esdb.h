@@ -58,6 +58,7 @@ enum esdb_code {
     ESDB_EHISTORY = -10010,     /* the position belongs to another history of the store: esdb_bookmark_check */
     ESDB_EINCOMPLETE = -10011,  /* events needed for the answer were removed */
     ESDB_ESELECT = -10012,      /* `select` failed on an event: esdb_cursor_resume */
+    ESDB_ENEEDED = -10013,      /* a reader still needs what was to be removed; nothing was changed: esdb_consent */
 };
 
 /* The first cause of a failure. */
@@ -408,7 +409,8 @@ ESDB_API void esdb_stream_list_close(esdb_stream_list *l);
 /* Deletes a stream. Appending to it later creates it again, with only the new events visible. expected: as for
  * esdb_batch_expect(). hard: deletes it permanently, so that its name cannot be reused and the deletion cannot be
  * undone; also works on a stream that is already deleted. ESDB_ENOTFOUND: no such stream; ESDB_ECONFLICT: `expected`
- * does not match; ESDB_EUNAVAILABLE: too much contention from other appenders; other errors as for esdb_append(). */
+ * does not match; ESDB_EUNAVAILABLE: too much contention from other appenders; ESDB_ENEEDED: see esdb_stream_delete_with();
+ * other errors as for esdb_append(). */
 ESDB_API int esdb_stream_delete(esdb *db, struct esdb_text stream_id, int64_t expected, bool hard,
                                 struct esdb_receipt *out, struct esdb_error *err);
 
@@ -420,7 +422,8 @@ ESDB_API int esdb_stream_undelete(esdb *db, struct esdb_text stream_id, struct e
 
 /* Permanently hides versions below `before`. The stream continues to exist even if no event is left. If they are
  * already hidden, nothing is written and out->frame_index is 0. ESDB_ENOTFOUND: no such stream; ESDB_ECONFLICT:
- * `before` is greater than the stream's next version; other errors as for esdb_append(). */
+ * `before` is greater than the stream's next version; ESDB_ENEEDED: see esdb_stream_truncate_with(); other errors as for
+ * esdb_append(). */
 ESDB_API int esdb_stream_truncate(esdb *db, struct esdb_text stream_id, uint64_t before, struct esdb_receipt *out,
                                   struct esdb_error *err);
 

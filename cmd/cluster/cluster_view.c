@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "libcore/ops/older_nodes.h"
+#include "libcore/replica/older_nodes.h"
 
 #define GRACE_MS 1000 /* for the daemon to say that its time is up */
 #define QUESTION_SIZE (64 + CLUSTER_NAME_SIZE)

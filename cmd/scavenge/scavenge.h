@@ -16,7 +16,9 @@ struct cmd_scavenge_request {
     const char *apply, *reason, *source;
     const char **ids; /* to be erased; owned */
     size_t id_count;
-    bool erases; /* ids, or else a selection */
+    struct esdb_consent consent;   /* of an erasure */
+    struct esdb_text *kept_states; /* to which that refers; owned */
+    bool erases;                   /* ids, or else a selection */
     bool has_rule;
     const char *after_archive, *after_compress; /* the operand that follows the option; NULL: none */
 };

@@ -63,8 +63,8 @@ static int erase(esdb *db, const struct cmd_scavenge_request *q, bool *compacts,
     int missing = 0;
     for (size_t i = 0; i < q->id_count; i++)
         ids[i] = fmt_text(q->ids[i]);
-    int rc = es_ids_erase(db, ids, q->id_count, fmt_text(q->source), fmt_text(q->reason ? q->reason : ""), counts,
-                          are_archives_current, &err);
+    int rc = es_ids_erase(db, ids, q->id_count, fmt_text(q->source), fmt_text(q->reason ? q->reason : ""), &q->consent,
+                          counts, are_archives_current, &err);
     const bool searched = rc == 0 || rc == ESDB_EINCOMPLETE;
     *compacts = searched;
     for (size_t i = 0; i < q->id_count; i++) {
@@ -111,7 +111,8 @@ static int preview(esdb *db, const struct cmd_scavenge_request *q, esdb_archive 
             show_found(q, fmt_text(q->ids[i]), x.count - earlier);
         }
     }
-    es_erasing_warn_of_needs(&x, db);
+    if (rc == 0)
+        rc = es_erasing_preview(&x, db, NULL, fmt_text(q->source), &q->consent, &err);
     const int status = rc < 0 ? cmd_report(rc, &err) : report_search(db, q, &x.gap);
     es_erasing_release(&x);
     return rc == 0 && missing ? missing : status;
@@ -133,13 +134,13 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
     struct es_erasing x = {0};
     int rc = es_erasing_find(&x, db, &selection, named, &err);
     if (rc == 0 && !q->dry_run) {
-        rc = es_erasing_apply(&x, db, &selection, fmt_text(q->reason ? q->reason : ""), &err);
+        rc = es_erasing_apply(&x, db, &selection, fmt_text(q->reason ? q->reason : ""), &q->consent, &err);
         *compacts = rc == 0 || x.erased > 0;
     }
     for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
         cmd_show_selected(q, &x.events[i]);
-    if (q->dry_run)
-        es_erasing_warn_of_needs(&x, db);
+    if (rc == 0 && q->dry_run)
+        rc = es_erasing_preview(&x, db, &selection, fmt_text(NULL), &q->consent, &err);
     int status = rc < 0 && rc != ESDB_EINCOMPLETE ? cmd_report(rc, &err) : report_search(db, q, rc < 0 ? &err : &x.gap);
     if (status == 0 && x.count == 0) {
         cmd_message("no event matches");

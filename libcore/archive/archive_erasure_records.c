@@ -42,6 +42,8 @@ static void put_unfinished(struct es_buffer *out, const struct es_erasure_record
     es_put_number(out, "began_us", r->began_us);
     if (r->reason.len > 0)
         es_put_text(out, "reason", r->reason);
+    if (r->choice.len > 0)
+        es_put_json(out, "keep_state", r->choice);
     if (r->kind == ES_ERASURE_BY_SELECTION)
         put_hash(out, "selection", r->selection);
     if (r->source != 0)
@@ -89,7 +91,8 @@ static int read_unfinished(struct es_erasure_record *r, struct esdb_text data, s
     for (bool is_array = walk_array(&walk, data, "places"); is_array && fmt_json_element(&walk, &element);)
         if (es_json_hash(element, &n))
             es_buffer_add(&r->backlog.places, &n, sizeof n);
-    if (r->ids.failed || r->backlog.places.failed ||
+    r->choice = fmt_json_get(data, "keep_state");
+    if (r->ids.failed || r->backlog.places.failed || (r->choice.len > 0 && es_pool_keep(reasons, &r->choice) < 0) ||
         es_pool_string(reasons, fmt_json_get(data, "reason"), &r->reason) == -ENOMEM)
         return -ENOMEM;
     return es_missed_read(&r->backlog.versions, data);

@@ -25,6 +25,7 @@ struct es_erasure_record {
     uint64_t position; /* of the event that was read */
     uint64_t began_us;
     struct esdb_text reason; /* borrowed */
+    struct esdb_text choice; /* of the states to keep, as JSON (retention/only_copies.h); borrowed */
     struct es_buffer ids;    /* struct es_hashed_id, with only `hash` and `index_hash` */
     uint64_t source;         /* as in struct es_hashed_id */
     uint64_t selection;      /* a hash of the streams and filters */

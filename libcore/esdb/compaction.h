@@ -155,8 +155,8 @@ ESDB_API int esdb_size_limits(esdb *db, struct esdb_size_limit **out, size_t *co
  * len 0: none). They are also removed from the store's own archives, and from the locations that are open for writing on
  * this handle (esdb_archive_open). *count (may be NULL): number of events. ESDB_ENOTFOUND: none has this id.
  * ESDB_EINCOMPLETE: all this was done, but a missing archive, another location of esdb_archive_places(), or a copy that
- * does not tell its source may still hold some. ESDB_EUNKNOWN: it may have begun, and is unfinished. Other errors as
- * for esdb_archive_open() and esdb_archive_erase(); the call can be repeated. */
+ * does not tell its source may still hold some. ESDB_EUNKNOWN: it may have begun, and is unfinished. ESDB_ENEEDED: see
+ * esdb_event_erase_with(). Other errors as for esdb_archive_open() and esdb_archive_erase(); the call can be repeated. */
 ESDB_API int esdb_event_erase(esdb *db, struct esdb_text event_id, struct esdb_text reason, uint64_t *count,
                               struct esdb_error *err);
 
@@ -169,5 +169,32 @@ ESDB_API int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct e
  * number of events with event_ids[i]; 0 is no error. */
 ESDB_API int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                                   struct esdb_text reason, uint64_t *counts, struct esdb_error *err);
+
+/* What the caller of a truncation, an erasure or a permanent deletion accepts. All zero, or NULL in its place: no loss. These
+ * calls then change nothing and return ESDB_ENEEDED, with the names of the readers in the text. Pointers are borrowed. */
+struct esdb_consent {
+    bool without_snapshot;     /* saved states may lose their events, or be lost, unless they are kept */
+    bool ignore_subscriptions; /* a truncation may take events that a subscription or link has not processed yet */
+
+    /* The only copies of saved states that hold nothing which must be erased. They go on unchanged. */
+    bool keeps_all_states;
+    const struct esdb_text
+        *kept_states; /* each is a projection's name, STREAM:KIND for snapshots, or KIND for all streams */
+    size_t kept_state_count;
+};
+
+/* Like esdb_stream_truncate(). ESDB_ENEEDED: a saved state, or a subscription or link that is not running, needs the events. */
+ESDB_API int esdb_stream_truncate_with(esdb *db, struct esdb_text stream_id, uint64_t before,
+                                       const struct esdb_consent *consent, struct esdb_receipt *out,
+                                       struct esdb_error *err);
+
+/* Like esdb_stream_delete() with `hard`, and like esdb_event_erase_all(). ESDB_ENEEDED: a saved state would be discarded that
+ * cannot be computed again. ESDB_EUSAGE: a state is to be kept, but a node of the cluster runs version 1.5. */
+ESDB_API int esdb_stream_delete_with(esdb *db, struct esdb_text stream_id, int64_t expected,
+                                     const struct esdb_consent *consent, struct esdb_receipt *out,
+                                     struct esdb_error *err);
+ESDB_API int esdb_event_erase_with(esdb *db, const struct esdb_text *event_ids, size_t id_count,
+                                   struct esdb_text source, struct esdb_text reason, const struct esdb_consent *consent,
+                                   uint64_t *counts, struct esdb_error *err);
 
 #endif

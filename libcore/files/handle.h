@@ -187,6 +187,8 @@ struct esdb {
     uint64_t looked_behind_ms; /* last check of es_check_last_segment, which may skip the next looks_saved segments */
     size_t looks_saved;
     uint64_t sealed_until; /* this handle has no index to build for segments before this one; 0: not checked */
+
+    struct es_keeper *keeper; /* of the erasure that is running (stream/keeper.h); borrowed; NULL: no state is kept */
 };
 
 /* Returns whether this handle may change the store. */

@@ -110,6 +110,24 @@ void es_visit_readers(const struct es_reader_visit *v, struct esdb_text subject)
     visit_each(v, subject, "link", esdb_link_names, es_visit_link);
 }
 
+static int check_each(const struct es_reader_visit *v, list_fn *list, visit_fn *visit, struct esdb_error *err) {
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    int rc = list(v->db, &names, &count, err);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct esdb_error why = {0};
+        rc = visit(v, names[i], &why);
+        rc = rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    }
+    free(names);
+    return rc;
+}
+
+int es_check_readers(const struct es_reader_visit *v, struct esdb_error *err) {
+    const int rc = check_each(v, esdb_subscription_names, es_visit_subscription, err);
+    return rc == 0 ? check_each(v, esdb_link_names, es_visit_link, err) : rc;
+}
+
 /* ---- what a reader selects ---- */
 
 int es_find_selected_stream(const struct esdb_query *selection, struct esdb_text stream, struct esdb_error *err) {

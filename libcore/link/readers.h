@@ -1,5 +1,5 @@
 /* readers.h: the subscriptions, projections and links of a store, for a command that names those that it has affected.
- * It does so once, after it has committed, so a reader that cannot be examined is a warning too, and never an error. */
+ * Once it has committed, a reader that cannot be examined is a warning too, and never an error. */
 #ifndef ES_LINK_READERS_H
 #define ES_LINK_READERS_H
 
@@ -36,6 +36,9 @@ int es_visit_link(const struct es_reader_visit *v, struct esdb_text name, struct
 
 /* Calls it for every reader. `subject` names what was changed, for the warnings about errors. */
 void es_visit_readers(const struct es_reader_visit *v, struct esdb_text subject);
+
+/* The same before a change: stops at the first reader that cannot be examined. */
+int es_check_readers(const struct es_reader_visit *v, struct esdb_error *err);
 
 /* Returns 0 if the stream is among those of the selection, ESDB_END if not, or an error. */
 int es_find_selected_stream(const struct esdb_query *selection, struct esdb_text stream, struct esdb_error *err);

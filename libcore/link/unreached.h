@@ -1,5 +1,4 @@
-/* unreached.h: what links and subscriptions lose when events are deleted or truncated by hand, which does not wait
- * for them as retention does. */
+/* unreached.h: what links and subscriptions lose when events are deleted or truncated by hand. */
 #ifndef ES_LINK_UNREACHED_H
 #define ES_LINK_UNREACHED_H
 

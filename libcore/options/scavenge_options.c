@@ -12,8 +12,8 @@ static const struct es_option rules[] = {
     {0, "require-snapshot", NULL,
      "only events covered by a snapshot; the default, except for policies on streams that never had one",
      .id = ES_OPT_REQUIRE_SNAPSHOT},
-    {0, "no-require-snapshot", NULL, "include events that no snapshot covers", .id = ES_OPT_NO_REQUIRE_SNAPSHOT,
-     .other_names = "--force -f"},
+    {0, "no-require-snapshot", NULL, "include events that no snapshot covers; when erasing, give up saved states",
+     .id = ES_OPT_NO_REQUIRE_SNAPSHOT, .flags = ES_BY_ADDRESS, .other_names = "--force -f"},
     {0, "ignore-subscriptions", NULL, .help = "include events that a subscription has not processed yet"},
     {'a', "all", NULL, "all streams except system streams", .flags = ES_BY_ADDRESS},
     {0, "link", "NAME", "instead of PATTERN: this derived stream (esdb-link)", .flags = ES_BY_ADDRESS | ES_ONCE},
@@ -28,6 +28,8 @@ static const struct es_option erasing[] = {
      .flags = ES_BY_ADDRESS, .other_names = "--select --grep --filter"},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_BY_ADDRESS},
     {0, "reason", "TEXT", "with --erase: the reason to record", .flags = ES_BY_ADDRESS},
+    {0, "keep-state", "[NAME]", "keep the saved states that cannot be computed again, or this one; repeatable",
+     .flags = ES_BY_ADDRESS},
     {0},
 };
 

@@ -42,12 +42,25 @@ const struct es_option es_stream_delete_options[] = {
     {0, "confirm", "STREAM", "with --hard: repeat the name of the stream", .flags = ES_REMOTE,
      .rest_help = "with hard: the name of the stream again", .actions = "delete", .other_names = "--force --yes -f -y"},
     {0, "reason", "TEXT", "record why, for esdb-proof verify to show", .flags = ES_REMOTE, .actions = "delete"},
+    {0, "keep-state", "[NAME]",
+     "with --hard: keep the saved states that cannot be computed again, or this one; repeatable",
+     .flags = ES_REMOTE | ES_REPEATS,
+     .rest_help = "with hard: keep the saved states that cannot be computed again, or this one", .actions = "delete"},
+    {0},
+};
+
+const struct es_option es_stream_loss_options[] = {
+    {0, "no-require-snapshot", NULL, "accept that saved states lose their events, or with --hard are lost",
+     .flags = ES_REMOTE, .rest_help = "accept that saved states lose their events, or are lost",
+     .actions = "delete and truncate"},
     {0},
 };
 
 const struct es_option es_stream_truncate_options[] = {
     {0, "before", "VERSION", "the first version to keep", .flags = ES_REMOTE | ES_REQUIRED, .rest_argument = "N",
      .actions = "truncate", .other_names = "--version --before-version --to --upto"},
+    {0, "ignore-subscriptions", NULL, "include events that a subscription or link has not processed yet",
+     .flags = ES_REMOTE, .actions = "truncate"},
     {0},
 };
 
@@ -80,6 +93,7 @@ const struct es_option_group es_stream_groups[] = {{"Options for list", es_strea
                                                    {"Options for version", es_stream_version_options},
                                                    {"Options for delete", es_stream_delete_options},
                                                    {"Options for truncate", es_stream_truncate_options},
+                                                   {"Options for delete and truncate", es_stream_loss_options},
                                                    {"Options for set", es_stream_set_options},
                                                    {"Options for hash", hash_options},
                                                    ES_GROUP_FRESH,

@@ -19,7 +19,7 @@ extern const struct es_option es_fold_how_options[], es_fold_instead_options[], 
 
 extern const struct es_option_group es_stream_groups[];
 extern const struct es_option es_stream_list_options[], es_stream_version_options[], es_stream_delete_options[],
-    es_stream_truncate_options[], es_stream_set_options[];
+    es_stream_truncate_options[], es_stream_loss_options[], es_stream_set_options[];
 
 extern const struct es_option_group es_snapshot_groups[];
 extern const struct es_option es_snapshot_save_options[], es_snapshot_choice_options[];

@@ -29,7 +29,8 @@
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erase_returned.h"
-#include "libcore/retention/needs.h"
+#include "libcore/retention/erase_selected.h"
+#include "libcore/retention/only_copies.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/erase_by_id.h"
 
@@ -38,6 +39,7 @@
 struct erasure {
     esdb *db;
     struct esdb_text source, reason;
+    struct es_guard *guard; /* NULL for unfinished erasures */
     size_t count;
     bool were_unarchived; /* as in struct es_archive_erasure */
     bool is_own_current;  /* likewise, of the store's own folder */
@@ -229,7 +231,16 @@ static int check_doubts(struct erasure *x, struct esdb_error *err) {
 }
 
 static struct es_erasure_request request_of(const struct erasure *x) {
-    return (struct es_erasure_request){.ids = x->ids, .id_count = x->count, .source = x->source, .reason = x->reason};
+    return (struct es_erasure_request){.ids = x->ids,
+                                       .id_count = x->count,
+                                       .source = x->source,
+                                       .reason = x->reason,
+                                       .choice = es_buffer_text(&x->guard->choice)};
+}
+
+static int ask_first(const struct erasure *x, struct esdb_error *err) {
+    const struct es_erasure_request request = request_of(x);
+    return es_guard_has_work(x->guard) ? es_erasing_ask_of_ids(x->db, &request, x->guard, err) : 0;
 }
 
 static int note_intended(struct erasure *x, struct esdb_error *err) {
@@ -331,10 +342,13 @@ int es_erasure_result_once_begun(int rc, struct esdb_error *err) {
 }
 
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
-                 struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err) {
-    struct erasure x = {.db = db, .source = source, .reason = reason, .count = id_count, .logged = counts};
+                 struct esdb_text reason, const struct esdb_consent *consent, uint64_t *counts,
+                 bool *are_archives_current, struct esdb_error *err) {
+    struct es_guard guard;
+    struct erasure x = {
+        .db = db, .source = source, .reason = reason, .guard = &guard, .count = id_count, .logged = counts};
     struct esdb_error elsewhere = {0};
-    esdb_archive *opened;
+    esdb_archive *opened = NULL;
     *are_archives_current = false;
     if (id_count == 0)
         return 0;
@@ -347,15 +361,20 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     int announcement = es_announce_erasure(db);
     const int gathered = es_archives_gather(db, &elsewhere);
     x.is_gathered = gathered == 0;
-    rc = es_archives_reach(db, &opened, err);
+    rc = es_guard_open(&guard, db, consent, err);
+    if (rc == 0)
+        rc = es_archives_reach(db, &opened, err);
     if (rc == 0)
         rc = prepare(&x, event_ids, err);
+    if (rc == 0)
+        rc = ask_first(&x, err);
     bool has_begun = false;
     if (rc == 0) {
         rc = erase(&x, err);
         has_begun = x.is_log_pending || found_any(&x);
     }
     *are_archives_current = rc == 0 && x.is_own_current;
+    es_guard_close(&guard);
     release(&x);
     esdb_archive_close(opened);
     es_close(&announcement);
@@ -366,10 +385,16 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     return has_begun ? es_erasure_result_once_begun(rc, err) : rc;
 }
 
+int esdb_event_erase_with(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
+                          struct esdb_text reason, const struct esdb_consent *consent, uint64_t *counts,
+                          struct esdb_error *err) {
+    bool are_archives_current;
+    return es_ids_erase(db, event_ids, id_count, source, reason, consent, counts, &are_archives_current, err);
+}
+
 int esdb_event_erase_all(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                          struct esdb_text reason, uint64_t *counts, struct esdb_error *err) {
-    bool are_archives_current;
-    return es_ids_erase(db, event_ids, id_count, source, reason, counts, &are_archives_current, err);
+    return esdb_event_erase_with(db, event_ids, id_count, source, reason, NULL, counts, err);
 }
 
 int esdb_event_erase_from(esdb *db, struct esdb_text event_id, struct esdb_text source, struct esdb_text reason,
@@ -425,29 +450,39 @@ static int search_again(struct erasure *x, struct es_erasure_records *records, c
     return rc == 0 ? es_doubts_check(&x->doubts, x->db, err) : rc;
 }
 
-int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
-    struct es_erasure_records records;
-    struct es_buffer ids = {0};
-    struct erasure x = {.db = db};
+struct resumption {
+    esdb *db;
+    bool has_erased;
+};
+
+static int resume_run(void *context, struct es_erasure_records *run, const struct es_buffer *ids,
+                      struct esdb_error *err) {
+    struct resumption *r = context;
+    struct erasure x = {.db = r->db,
+                        .hashed_ids = (const struct es_hashed_id *)(const void *)ids->at,
+                        .count = ids->len / sizeof *x.hashed_ids};
     esdb_archive *opened = NULL;
-    int rc = es_erasure_records_load(db, &records, err);
+    int rc = make_counts(&x, err);
     if (rc == 0)
-        rc = es_erasure_records_ids(&records, &ids, err);
-    x.hashed_ids = (const struct es_hashed_id *)(const void *)ids.at;
-    x.count = ids.len / sizeof *x.hashed_ids;
-    if (rc == 0 && x.count > 0)
-        rc = make_counts(&x, err);
-    if (rc == 0 && x.count > 0)
-        rc = es_archives_reach(db, &opened, err);
-    if (rc == 0 && x.count > 0) {
-        rc = search_again(&x, &records, &ids, err);
-        *has_erased |= found_any(&x);
+        rc = es_archives_reach(r->db, &opened, err);
+    if (rc == 0) {
+        rc = search_again(&x, run, ids, err);
+        r->has_erased |= found_any(&x);
     }
     esdb_archive_close(opened);
+    release(&x);
+    return rc;
+}
+
+int es_erasures_resume(esdb *db, bool *has_erased, struct esdb_error *err) {
+    struct es_erasure_records records;
+    struct resumption r = {.db = db};
+    int rc = es_erasure_records_load(db, &records, err);
+    if (rc == 0)
+        rc = es_erasures_each_run(db, &records, resume_run, &r, err);
     if (rc == 0)
         rc = es_returned_archives_check(db, &records, err);
-    release(&x);
-    es_buffer_release(&ids);
+    *has_erased |= r.has_erased;
     es_erasure_records_release(&records);
     return rc;
 }

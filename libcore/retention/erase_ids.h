@@ -11,9 +11,10 @@
 int es_id_as_stored(struct esdb_text id, struct esdb_text source, char room[ES_MADE_ID_ROOM], struct esdb_text *out,
                     struct esdb_error *err);
 
-/* Like esdb_event_erase_all(). *are_archives_current: it has seen that all erasures have reached the store's own folder. */
+/* Like esdb_event_erase_with(). *are_archives_current: it has seen that all erasures have reached the store's own folder. */
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
-                 struct esdb_text reason, uint64_t *counts, bool *are_archives_current, struct esdb_error *err);
+                 struct esdb_text reason, const struct esdb_consent *consent, uint64_t *counts,
+                 bool *are_archives_current, struct esdb_error *err);
 
 /* Call before searching for events to erase: a node that is behind would miss some. A handle that only reads does not wait. */
 int es_erasure_catch_up(esdb *db, struct esdb_error *err);

@@ -6,6 +6,7 @@
 #include "libcore/query/hidden.h"
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_related.h"
+#include "libcore/retention/only_copies.h"
 #include "libcore/stream/delete.h"
 
 /* Sets *out to the id that wants the event, or to NULL if none does or it is erased already. */
@@ -46,6 +47,38 @@ int es_hashed_ids_erase(esdb *db, const struct es_buffer *ids, uint64_t *count, 
         rc = erase_if_wanted(db, ids, &e, count, err);
     esdb_cursor_close(c);
     return rc < 0 ? rc : 0;
+}
+
+static int do_run(esdb *db, struct es_erasure_records *run, struct esdb_text choice, es_erasure_run_fn *fn,
+                  void *context, struct esdb_error *err) {
+    struct es_buffer ids = {0};
+    struct es_guard guard;
+    int rc = es_guard_open(&guard, db, NULL, err);
+    es_guard_recall(&guard, choice);
+    if (rc == 0)
+        rc = es_erasure_records_ids(run, &ids, err);
+    if (rc == 0 && ids.len > 0)
+        rc = fn(context, run, &ids, err);
+    es_guard_close(&guard);
+    es_buffer_release(&ids);
+    return rc;
+}
+
+int es_erasures_each_run(esdb *db, struct es_erasure_records *records, es_erasure_run_fn *fn, void *context,
+                         struct esdb_error *err) {
+    struct es_erasure_record *all = (struct es_erasure_record *)(void *)records->all.at;
+    const size_t count = records->all.len / sizeof *all;
+    int first = 0;
+    for (size_t begin = 0, end = 0; begin < count; begin = end) {
+        struct es_erasure_records run = *records; /* borrows everything */
+        while (end < count && fmt_text_equal(all[end].choice, all[begin].choice))
+            end++;
+        run.all.at += begin * sizeof *all;
+        run.all.len = (end - begin) * sizeof *all;
+        const int rc = do_run(db, &run, all[begin].choice, fn, context, err);
+        first = first < 0 ? first : rc;
+    }
+    return first;
 }
 
 /* What the erasure has seen in the other store says nothing about the files of this one. It must spare the events that this
@@ -99,23 +132,34 @@ static int load_what_is_intact(esdb *db, struct es_erasure_records *out, struct 
     return 0;
 }
 
+struct taking {
+    esdb *to;
+    uint64_t erased;
+    bool changed;
+};
+
+static int take_run(void *context, struct es_erasure_records *run, const struct es_buffer *ids,
+                    struct esdb_error *err) {
+    struct taking *t = context;
+    const uint64_t earlier = t->erased;
+    (void)run;
+    t->changed = true;
+    const int rc = es_hashed_ids_erase(t->to, ids, &t->erased, err);
+    return rc == 0 && t->erased > earlier ? es_related_erase(t->to, t->to, FMT_TEXT(""), &t->erased, &t->changed, err)
+                                          : rc;
+}
+
 int es_unfinished_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err) {
     struct es_erasure_records records;
-    struct es_buffer ids = {0};
-    uint64_t erased = 0;
+    struct taking t = {.to = to};
     int rc = load_what_is_intact(from, &records, err);
-    if (rc == 0)
-        rc = es_erasure_records_ids(&records, &ids, err);
     for (ES_EACH(es_erasure_record, r, records.all))
         if (rc == 0)
             rc = take_record(from, to, &records, r, err);
-    if (rc == 0 && ids.len > 0)
-        rc = es_hashed_ids_erase(to, &ids, &erased, err);
-    if (rc == 0 && erased > 0)
-        rc = es_related_erase(to, to, FMT_TEXT(""), &erased, changed, err);
-    *count += erased;
-    *changed |= ids.len > 0;
-    es_buffer_release(&ids);
+    if (rc == 0)
+        rc = es_erasures_each_run(to, &records, take_run, &t, err);
+    *count += t.erased;
+    *changed |= t.changed;
     es_erasure_records_release(&records);
     return rc;
 }

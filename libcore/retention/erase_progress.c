@@ -44,8 +44,10 @@ static uint64_t hash_selection(const esdb *db, const struct esdb_query *q) {
 /* Describes a request like a record without a backlog, with all its ids, sorted. The caller releases *out in any case. */
 static int describe(const esdb *db, const struct es_erasure_request *request, struct es_erasure_record *out,
                     struct esdb_error *err) {
-    *out = (struct es_erasure_record){
-        .kind = ES_ERASURE_BY_SELECTION, .began_us = es_clock_us(), .reason = request->reason};
+    *out = (struct es_erasure_record){.kind = ES_ERASURE_BY_SELECTION,
+                                      .began_us = es_clock_us(),
+                                      .reason = request->reason,
+                                      .choice = request->choice};
     if (request->selection) {
         out->selection = hash_selection(db, request->selection);
         return 0;
@@ -82,6 +84,24 @@ static bool repeats(const struct es_erasure_record *request, const struct es_era
         if (!has_id(request, id))
             return false;
     return is_alike(request, r);
+}
+
+const struct es_erasure_record *es_erasure_find_recorded(const esdb *db, const struct es_erasure_records *records,
+                                                         const struct es_erasure_request *request,
+                                                         const struct esdb_event *e) {
+    const uint64_t selection = request->selection ? hash_selection(db, request->selection) : 0;
+    const uint64_t source = request->source.at ? es_erasure_hash(db, request->source) : 0;
+    struct es_hashed_id id = {0};
+    es_hashed_id_set(&id, db, e->event_id);
+    for (ES_EACH(es_erasure_record, r, records->all)) {
+        /* A search by id gives times, but no positions. */
+        const bool has_event = request->selection ? r->kind == ES_ERASURE_BY_SELECTION && r->selection == selection &&
+                                                        e->position < r->backlog.before
+                                                  : has_id(r, &id) && r->source == source && e->epoch_us <= r->began_us;
+        if (has_event)
+            return r;
+    }
+    return NULL;
 }
 
 /* ---- a new erasure ---- */

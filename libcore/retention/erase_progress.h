@@ -13,7 +13,13 @@ struct es_erasure_request {
     const struct esdb_text *ids;
     size_t id_count;
     struct esdb_text source, reason;
+    struct esdb_text choice; /* as in struct es_erasure_record */
 };
+
+/* Returns the unfinished erasure that the request merely repeats by taking this event, or NULL. */
+const struct es_erasure_record *es_erasure_find_recorded(const esdb *db, const struct es_erasure_records *records,
+                                                         const struct es_erasure_request *request,
+                                                         const struct esdb_event *e);
 
 /* Returns whether es_erasure_note_intended() would record a request now. True if in doubt. */
 bool es_erasure_needs_record(esdb *db);

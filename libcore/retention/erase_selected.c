@@ -13,13 +13,15 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/index/stream_names.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_snapshots.h"
-#include "libcore/retention/needs.h"
+#include "libcore/retention/only_copies.h"
+#include "libcore/retention/saved_projections.h"
 #include "libcore/stream/erase_by_id.h"
 
 struct search {
@@ -30,7 +32,7 @@ struct search {
     struct es_stream_filter streams; /* that are selected */
     esdb_upcaster *upcaster;         /* NULL: events are taken as they are stored */
     uint64_t left_out;               /* with it: the position of a match that is not in x->events; UINT64_MAX: none */
-    struct es_id_search by_id;       /* only for es_erasing_find_id() */
+    struct es_id_search by_id;       /* only in a search by id */
     int (*take)(struct search *s, const struct esdb_event *e, struct esdb_error *err);
 };
 
@@ -324,15 +326,112 @@ int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, stru
     return rc;
 }
 
-void es_erasing_warn_of_needs(const struct es_erasing *x, esdb *db) {
-    struct es_needs needs = {.db = db};
+/* ---- asking first ---- */
+
+/* What only repeats an unfinished erasure was decided when that began. */
+static int ask(const struct es_erasing *x, esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
+               struct esdb_error *err) {
+    const struct es_erasure_record *repeated = NULL;
+    struct es_erasure_records records;
+    bool is_new = false;
+    (void)es_erasure_records_load(db, &records, NULL); /* the erasure reports a failure */
     for (size_t i = 0; i < x->count; i++) {
         const struct esdb_event *e = &x->events[i];
+        const struct es_erasure_record *r = es_erasure_find_recorded(db, &records, request, e);
+        if (r)
+            repeated = r;
+        else if (es_guard_has_work(guard))
+            es_guard_ask(guard, e->stream_id, &(struct es_erased_event){e->version, e->epoch_us, 0});
+        is_new |= !r;
+    }
+    if (repeated && !is_new)
+        es_guard_recall(guard, repeated->choice);
+    es_erasure_records_release(&records);
+    return es_guard_check(guard, err);
+}
+
+static bool has_streams(esdb *db, const char *prefix) {
+    struct esdb_text *names = NULL;
+    size_t count = 0;
+    const int rc = es_readable_stream_names(db, fmt_text(prefix), &names, &count, NULL);
+    free(names);
+    return rc != 0 || count > 0;
+}
+
+static int take_with_own_id(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
+    s->by_id.id = e->event_id;
+    return es_id_search_take(&s->by_id, e, err);
+}
+
+/* Archives are read only if there are any, and some event is neither in them nor in the log: otherwise no state is at risk. */
+static void find_archived_ids(struct search *s, const struct es_erasure_request *request) {
+    const struct esdb_text streams[] = {FMT_TEXT("*"), FMT_TEXT(FMT_LINK_PREFIX "*")};
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_WITH_SYSTEM;
+    q.streams = streams;
+    q.stream_count = sizeof streams / sizeof *streams;
+    if (!es_erasure_needs_record(s->db) || es_archives_complete(s->db, &q))
+        return;
+    q.flags |= ES_WITH_HIDDEN;
+    q.ids = request->ids;
+    q.id_count = request->id_count;
+    for (esdb_archive *a = s->db->archives; a; a = a->next)
+        (void)find_archived(s, a, &q, NULL);
+}
+
+/* What cannot be searched here cannot be erased either, and the erasure reports that. */
+int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
+                          struct esdb_error *err) {
+    struct es_erasing x = {0};
+    struct search s = {.x = &x, .db = db, .take = take_with_own_id};
+    struct esdb_error why = {0};
+    int rc = 0;
+    if (!has_streams(db, FMT_FOLD_PREFIX) && !has_streams(db, FMT_SNAPSHOT_PREFIX))
+        return 0;
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    s.by_id = (struct es_id_search){.source = request->source, .take = add_once, .context = &s};
+    for (size_t i = 0; !es_is_shortage(rc) && i < request->id_count; i++) {
+        s.by_id.id = request->ids[i];
+        why.code = 0;
+        rc = es_id_search_log(db, &s.by_id, &why);
+    }
+    find_archived_ids(&s, request);
+    es_audience_swap(user);
+    rc = es_is_shortage(rc) ? es_pass_on(err, rc, &why) : ask(&x, db, request, guard, err);
+    es_erasing_release(&x);
+    return rc;
+}
+
+static int warn_of_needs(const struct es_erasing *x, esdb *db, struct esdb_error *err) {
+    struct es_needs needs = {.db = db, .asks_first = true};
+    struct es_buffer kept = {0};
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < x->count; i++) {
+        const struct esdb_event *e = &x->events[i];
+        es_buffer_clear(&kept);
+        rc = db->keeper->list(db->keeper->context, e->stream_id, &(struct es_erased_event){e->version, e->epoch_us, 0},
+                              &kept, err);
+        needs.spared = es_buffer_text(&kept);
         es_needs_note(&needs,
                       &(struct es_loss){ES_LOSS_ERASURE, e->stream_id, e->version, e->version + 1, e->epoch_us});
     }
     es_needs_warn(&needs, true);
     es_needs_release(&needs);
+    es_buffer_release(&kept);
+    return rc;
+}
+
+int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
+                       const struct esdb_consent *consent, struct esdb_error *err) {
+    struct es_guard guard;
+    int rc = es_guard_open(&guard, db, consent, err);
+    if (rc == 0)
+        rc = ask(x, db, &(struct es_erasure_request){.selection = q, .source = source}, &guard, err);
+    if (rc == 0)
+        rc = warn_of_needs(x, db, err);
+    es_guard_close(&guard);
+    return rc;
 }
 
 /* ---- finding and erasing ---- */
@@ -373,23 +472,35 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
 }
 
 /* In case of a crash, a new erasure goes on record first, and archives come off an older record last. */
-int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
-                     struct esdb_error *err) {
-    const struct es_erasure_request request = {.selection = q, .reason = reason};
-    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
-        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
-    int rc = es_erasure_note_intended(db, &request, x->pass.end, err);
+static int apply(struct es_erasing *x, esdb *db, const struct es_erasure_request *request, struct esdb_error *err) {
+    int rc = es_erasure_note_intended(db, request, x->pass.end, err);
     if (rc >= 0)
-        rc = es_erasure_note_begun(db, &request, &x->pass, err);
+        rc = es_erasure_note_begun(db, request, &x->pass, err);
     if (rc < 0)
         return rc;
-    rc = es_events_erase(db, x->events, x->count, reason, &x->erased, err);
+    rc = es_events_erase(db, x->events, x->count, request->reason, &x->erased, err);
     if (x->erased == x->count) {
         /* The log has them all now, so compaction makes up for a failure in the archives. */
-        const int noted = es_erasure_note_repeated(db, &request, &x->pass, err);
+        const int noted = es_erasure_note_repeated(db, request, &x->pass, err);
         rc = rc < 0 ? rc : noted;
     }
     return x->erased > 0 ? es_erasure_result_once_begun(rc, err) : rc;
+}
+
+int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
+                     const struct esdb_consent *consent, struct esdb_error *err) {
+    struct es_erasure_request request = {.selection = q, .reason = reason};
+    struct es_guard guard;
+    if (!fmt_utf8_valid(reason.at, reason.len, NULL))
+        return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
+    int rc = es_guard_open(&guard, db, consent, err);
+    if (rc == 0)
+        rc = ask(x, db, &request, &guard, err);
+    request.choice = es_buffer_text(&guard.choice);
+    if (rc == 0)
+        rc = apply(x, db, &request, err);
+    es_guard_close(&guard);
+    return rc;
 }
 
 void es_erasing_release(struct es_erasing *x) {

@@ -28,12 +28,21 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
 int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, struct esdb_text source,
                        esdb_archive *other, struct esdb_error *err);
 
-/* For a dry run: names the saved states that could not go on after the erasure. */
-void es_erasing_warn_of_needs(const struct es_erasing *x, esdb *db);
+/* For a dry run: refuses as the erasure would (only_copies.h), or names the saved states that it would give up. q == NULL: the
+ * events were found by their ids and `source`. */
+int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
+                       const struct esdb_consent *consent, struct esdb_error *err);
 
-/* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places(). */
+/* Before an erasure by ids, whose archives are in db->archives: asks the guard about its events, and checks it. */
+struct es_erasure_request;
+struct es_guard;
+int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
+                          struct esdb_error *err);
+
+/* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places().
+ * ESDB_ENEEDED: as for esdb_event_erase_with(). */
 int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
-                     struct esdb_error *err);
+                     const struct esdb_consent *consent, struct esdb_error *err);
 
 void es_erasing_release(struct es_erasing *x);
 

@@ -21,6 +21,8 @@
 #include "libcore/retention/erase_related.h"
 #include "libcore/retention/erased_hidden.h"
 #include "libcore/retention/erased_remains.h"
+#include "libcore/retention/only_copies.h"
+#include "libcore/retention/remove_by_hand.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/origin.h"
 
@@ -186,7 +188,7 @@ static int close_stream(struct taking *t, struct esdb_text stream) {
         return rc;
     if (t->only_counts)
         return count_stream(t, stream);
-    rc = esdb_stream_delete(t->to, stream, ESDB_ANY, true, NULL, &why);
+    rc = es_stream_close_and_warn(t->to, stream, ESDB_ANY, FMT_TEXT(""), NULL, &why);
     t->count += rc == 0;
     t->changed |= rc == 0;
     if (rc == ESDB_ENOTFOUND) /* never existed, or already deleted */
@@ -231,6 +233,7 @@ static int take_all(struct taking *t) {
     const struct esdb_settings *from = &t->from->settings.user, *to = &t->to->settings.user;
     struct esdb_event e;
     struct es_horizon visible;
+    struct es_keeper keeper;
     esdb_cursor *c;
     if (memcmp(from->store_id, to->store_id, sizeof from->store_id) != 0)
         return es_fail(t->err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", t->from->path);
@@ -240,8 +243,10 @@ static int take_all(struct taking *t) {
     rc = es_open_erasures(t->from, 0, &c, t->err);
     if (rc < 0)
         return rc;
+    es_keep_as_recorded(&keeper, t->to, &e);
     while (rc == 0 && (rc = esdb_cursor_next(c, &e, t->err)) == 0)
         rc = take(t, &e);
+    t->to->keeper = NULL;
     esdb_cursor_close(c);
     free(t->names);
     es_hash_index_release(&t->names_by_hash);

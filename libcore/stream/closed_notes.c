@@ -6,6 +6,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/base/json_writer.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/one_event.h"
 #include "libcore/stream/delete.h"
 
@@ -26,8 +27,8 @@ int es_closed_position(esdb *db, struct esdb_text stream, uint64_t *out, struct 
     return 0;
 }
 
-/* Copies the reason, if there is one, from the tombstone of a permanently deleted stream. */
-static int put_closing_reason(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
+/* Copies the kept states and the reason, if there are any, from the tombstone of a permanently deleted stream. */
+static int put_closing_terms(esdb *db, struct esdb_text stream, struct es_buffer *out, struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     struct esdb_event e;
     struct esdb_text reason;
@@ -35,6 +36,9 @@ static int put_closing_reason(esdb *db, struct esdb_text stream, struct es_buffe
     int rc = es_one_event(db, fmt_name_join(room, FMT_META_PREFIX, stream), -1, &c, &e, err);
     if (rc != 0)
         return rc < 0 ? rc : 0;
+    const struct esdb_text kept = es_kept_states_of(&e);
+    if (kept.len > 0)
+        es_put_json(out, ES_KEPT_KEY, kept);
     if (!e.binary && fmt_json_find(e.data, "reason", &reason))
         es_put_json(out, "reason", reason);
     esdb_cursor_close(c);
@@ -47,7 +51,7 @@ static int add_closed_note(esdb *db, struct esdb_text stream, struct esdb_text m
     char name[FMT_CLOSED_LEN], state[FMT_TOMBSTONE_ROOM];
     struct es_buffer data = {0};
     es_buffer_add(&data, state, fmt_tombstone_encode(&closed, state) - 1); /* without the brace */
-    int rc = put_closing_reason(db, stream, &data, err);
+    int rc = put_closing_terms(db, stream, &data, err);
     es_put_end(&data);
 
     const struct esdb_new_event e = {.stream_id = {name, fmt_tombstone_closed_name(stream, name)},

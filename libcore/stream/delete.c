@@ -17,11 +17,13 @@
 #include "libcore/index/unique_versions.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/erased_event.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
 #include "libcore/query/truncation_end.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/delete_reason.h"
+#include "libcore/stream/keeper.h"
 #include "libcore/stream/late_events.h"
 #include "libcore/stream/origin.h"
 
@@ -178,8 +180,8 @@ static void put_erased(struct es_buffer *b, struct esdb_text erased, uint64_t mo
         put_range(b, open_from, open_to);
 }
 
-/* Writes the event's data: the state, the version that an erasure is about, and the reason. */
-static void put_data(const struct change *c, struct fmt_tombstone l, struct es_buffer *out) {
+/* Writes the event's data: the state, the version that an erasure is about, the states that it keeps, and the reason. */
+static void put_data(const struct change *c, struct fmt_tombstone l, struct esdb_text kept, struct es_buffer *out) {
     struct es_buffer erased = {0};
     put_erased(&erased, l.erased, c->kind == FMT_TOMBSTONE_ERASED ? c->before : UINT64_MAX);
     l.erased = es_buffer_text(&erased);
@@ -189,6 +191,8 @@ static void put_data(const struct change *c, struct fmt_tombstone l, struct es_b
     es_buffer_release(&erased);
     if (c->kind == FMT_TOMBSTONE_ERASED)
         es_put_number(out, "version", c->before);
+    if (kept.len > 0)
+        es_put_json(out, ES_KEPT_KEY, kept);
     if (c->reason.len > 0)
         es_put_text(out, "reason", c->reason);
     es_put_end(out);
@@ -236,10 +240,19 @@ static int put_removal(const struct change *c, const struct state *s, struct es_
     return 0;
 }
 
+static int list_kept(const struct change *c, const struct state *s, struct es_buffer *out, struct esdb_error *err) {
+    const struct es_keeper *keeper = c->db->keeper;
+    if (!keeper || (c->kind != FMT_TOMBSTONE_ERASED && c->kind != FMT_TOMBSTONE_CLOSED))
+        return 0;
+    const int rc =
+        keeper->list(keeper->context, c->stream, c->kind == FMT_TOMBSTONE_ERASED ? &s->event : NULL, out, err);
+    return rc == 0 && out->failed ? es_fail(err, -ENOMEM, "the states to keep") : rc;
+}
+
 static int add(const struct change *c, const struct state *s, const struct fmt_tombstone *l, esdb_batch *b,
                struct esdb_error *err) {
     char name[FMT_NAME_ROOM];
-    struct es_buffer data = {0}, metadata = {0};
+    struct es_buffer data = {0}, metadata = {0}, kept = {0};
     struct esdb_text meta = fmt_name_join(name, FMT_META_PREFIX, c->stream);
     int rc = esdb_batch_expect(b, meta, s->tombstones.meta_version, err); /* first, so that a conflict names it */
     if (rc == 0 && is_exact(c))
@@ -254,9 +267,15 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
         rc = put_removal(c, s, &metadata, err);
     else if (l->kind == FMT_TOMBSTONE_TRUNCATED)
         es_truncation_end_put(c->db, c->stream, l->truncated_before, &metadata);
-    if (rc < 0)
+    if (rc == 0)
+        rc = list_kept(c, s, &kept, err);
+    if (rc == 0)
+        put_data(c, *l, es_buffer_text(&kept), &data);
+    es_buffer_release(&kept);
+    if (rc < 0) {
+        es_buffer_release(&metadata);
         return rc;
-    put_data(c, *l, &data);
+    }
     struct esdb_new_event e = {.stream_id = meta, .event_type = fmt_text(fmt_tombstone_type(l->kind)), .system = true};
     rc = es_batch_add_written(b, e, &data, &metadata, err);
     return rc == 0 && l->kind == FMT_TOMBSTONE_ERASED ? es_origins_erase(c->db, c->stream, c->before, b, err) : rc;

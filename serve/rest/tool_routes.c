@@ -1,4 +1,7 @@
 /* tool_routes.c: the routes of esdb-stream, esdb-fold, esdb-snapshot and esdb-trace. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "libcore/base/shell_word.h"
 #include "libcore/retention/remove_by_hand.h"
 #include "libcore/stream/delete.h"
@@ -24,29 +27,58 @@ static bool check_confirmation(struct http_request *r) {
         return sv_invalid(r, "--hard is permanent and requires --confirm=%s", ES_SHELL_WORD(stream));
     if (confirm && !hard)
         return sv_invalid(r, "--confirm requires --hard");
+    if (!hard && (sv_parameter(r, "keep-state") || sv_parameter(r, "no-require-snapshot")))
+        return sv_invalid(r, "--keep-state and --no-require-snapshot require --hard");
     if (confirm && strcmp(confirm, stream) != 0)
         return sv_invalid(r, "--confirm=%s does not match STREAM %s: nothing was deleted", confirm, stream);
     return true;
+}
+
+/* The caller frees *names, to which the result refers. */
+static struct esdb_consent consent_of(const struct http_request *r, struct esdb_text **names) {
+    const struct http_target *t = &r->target;
+    *names = sv_alloc((t->pair_count + 1) * sizeof **names);
+    struct esdb_consent consent = {.without_snapshot = sv_parameter(r, "no-require-snapshot"),
+                                   .ignore_subscriptions = sv_parameter(r, "ignore-subscriptions"),
+                                   .kept_states = *names};
+
+    for (const struct http_pair *p = t->pairs; p < t->pairs + t->pair_count; p++) {
+        if (strcmp(p->name, "keep-state") != 0)
+            continue;
+        if (p->value)
+            (*names)[consent.kept_state_count++] = fmt_text(p->value);
+        else
+            consent.keeps_all_states = true;
+    }
+    return consent;
 }
 
 /* These two are not left to the tool, which could not report both versions of a conflict. */
 static void delete_stream(struct http_request *r) {
     const struct esdb_text reason = fmt_text(sv_parameter(r, "reason"));
     const bool hard = sv_parameter(r, "hard");
+    struct esdb_text *names;
     int64_t expected;
 
     if (!check_confirmation(r) || !sv_expected_version(r, &expected))
         return;
-    (void)sv_ok(r, es_stream_delete_and_warn(r->db, fmt_text(r->names[0]), expected, hard, reason, NULL, sv_error()));
+    const struct esdb_consent consent = consent_of(r, &names);
+    (void)sv_ok(
+        r, es_stream_delete_by_hand(r->db, fmt_text(r->names[0]), expected, hard, reason, &consent, NULL, sv_error()));
+    free(names);
 }
 
 static void truncate_stream(struct http_request *r) {
+    struct esdb_text *names;
     uint64_t before = 0;
     int64_t expected;
 
     if (!sv_number(r, "before", 0, UINT64_MAX, &before) || !sv_expected_version(r, &expected))
         return;
-    (void)sv_ok(r, es_stream_truncate_and_warn(r->db, fmt_text(r->names[0]), before, expected, NULL, sv_error()));
+    const struct esdb_consent consent = consent_of(r, &names);
+    (void)sv_ok(r,
+                es_stream_truncate_by_hand(r->db, fmt_text(r->names[0]), before, expected, &consent, NULL, sv_error()));
+    free(names);
 }
 
 /* By the tool, because it runs the selectors of all subscriptions to find those that are past the events. */
@@ -147,12 +179,12 @@ const struct http_route sv_tool_routes[] = {
     {"GET", "/streams/{stream}/version", "getVersion", "Get the version of a stream", "esdb-stream version",
      sv_run_tool, .parameters = {HTTP_ALL(es_stream_version_options), FRESH}, .gives = HTTP_JSON},
     {"DELETE", "/streams/{stream}", "deleteStream", "Delete a stream", "esdb-stream delete", delete_stream, HTTP_WORKER,
-     .parameters = {HTTP_ALL(es_stream_delete_options)}, .headers = PRECONDITIONS},
+     .parameters = {HTTP_ALL(es_stream_delete_options), HTTP_ALL(es_stream_loss_options)}, .headers = PRECONDITIONS},
     {"POST", "/streams/{stream}/undelete", "undeleteStream", "Undo the deletion of a stream", "esdb-stream undelete",
      undelete_stream, HTTP_WORKER, .headers = PRECONDITIONS},
     {"POST", "/streams/{stream}/truncate", "truncateStream", "Hide the older events of a stream permanently",
-     "esdb-stream truncate", truncate_stream, HTTP_WORKER, .parameters = {HTTP_ALL(es_stream_truncate_options)},
-     .headers = PRECONDITIONS},
+     "esdb-stream truncate", truncate_stream, HTTP_WORKER,
+     .parameters = {HTTP_ALL(es_stream_truncate_options), HTTP_ALL(es_stream_loss_options)}, .headers = PRECONDITIONS},
     {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
      .parameters = {HTTP_TABLE, FRESH}, .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,

@@ -104,6 +104,13 @@ static bool refuse_option(struct http_request *r, const char *name) {
     return sv_invalid(r, "--%.100s cannot be used with an address: %s", name, why);
 }
 
+static bool has_option(const struct run_request *q, const char *names) {
+    for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++)
+        if (es_has_word(names, p->name))
+            return true;
+    return false;
+}
+
 /* An option is refused unless its row says that it may be used by address (libcore/options/option.h). */
 bool sv_allow_run(struct http_request *r, const char *tool, const struct run_request *q) {
     const struct es_option_group *options = es_served_tool(tool);
@@ -111,6 +118,9 @@ bool sv_allow_run(struct http_request *r, const char *tool, const struct run_req
 
     if (!options)
         return sv_problem(r, 404, ES_EXIT_USAGE, "%s cannot be used with an address", tool);
+    if (strcmp(tool, "esdb-scavenge") == 0 && has_option(q, "no-require-snapshot") &&
+        !has_option(q, "erase erase-selected"))
+        return refuse_option(r, "no-require-snapshot");
     for (const struct http_pair *p = q->pairs; p < q->pairs + q->options; p++) {
         if (!es_allows_by_address(options, p->name, p->value != NULL))
             return refuse_option(r, p->name);

@@ -92,7 +92,7 @@ class Steps:
             self.truncate_before(filler, len(filler.events))
 
     def truncate_before(self, stream: Stream, version: int) -> None:
-        self.change('stream', 'truncate', '--before', str(version), stream.name)
+        self.change('stream', 'truncate', '--no-require-snapshot', '--ignore-subscriptions', '--before', str(version), stream.name)
         stream.truncated = max(stream.truncated, version)
 
     def truncate(self) -> None:
@@ -112,7 +112,7 @@ class Steps:
 
     def close(self) -> None:
         stream = self.some_stream(only_existing=False)
-        self.change('stream', 'delete', '--hard', '--confirm', stream.name, stream.name)
+        self.change('stream', 'delete', '--hard', '--no-require-snapshot', '--confirm', stream.name, stream.name)
         stream.is_closed = True
         self.model.policies.pop(stream.name, None)
 
@@ -121,7 +121,7 @@ class Steps:
         stream = self.some_stream(only_existing=False)
         if events := [e for e in stream.events[stream.truncated:] if not e.is_erased]:
             event = self.random.choice(events)
-            self.change('scavenge', '--erase', event.id)
+            self.change('scavenge', '--no-require-snapshot', '--erase', event.id)
             stream.erase(event)
 
     # ---- retention ----

@@ -78,15 +78,15 @@ esdb-append -q --lines -t Line --resume files-AGE --files 'app.log*' app-AGE
 esdb-tail --name mailer-AGE --once {SHORT}
 esdb-fold --name count-AGE --reduce '.n += 1'
 esdb-link run --once
-esdb-stream truncate --before 2 erased-AGE
+esdb-stream truncate --no-require-snapshot --ignore-subscriptions --before 2 erased-AGE
 esdb-stream delete truncated-AGE
 esdb-scavenge -q --allow-kept
 esdb-scavenge -q --allow-kept jobs-AGE
 esdb-scavenge -q --allow-kept audit-kept-AGE
 esdb-scavenge -q --keep 1 --no-require-snapshot visits-AGE
 esdb-scavenge -q --compact-only --compress
-esdb-scavenge -q --erase-selected --tag blue --all
-esdb-scavenge -q --erase cart-AGE-1
+esdb-scavenge -q --no-require-snapshot --erase-selected --tag blue --all
+esdb-scavenge -q --no-require-snapshot --erase cart-AGE-1
 esdb-verify -q --rebuild
 esdb-verify -q --repair
 esdb-backup -q --copy backup

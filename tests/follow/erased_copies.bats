@@ -89,7 +89,7 @@ follow_during() {
     put a a.2 a.3
     park m a
     esdb-sub parked drop m 2
-    esdb-stream truncate --before 2 a
+    esdb-stream truncate --ignore-subscriptions --before 2 a
     esdb-scavenge -q --erase first.1 # compacts the active segment
     assert_equal "$(esdb-read --system '$parked:m' | grep -c secret)" 3
     esdb-scavenge -q --erase a.1 --erase a.2

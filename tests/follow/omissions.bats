@@ -21,7 +21,7 @@ handle() {
     esdb-tail --name current s --once >/dev/null
     esdb-tail --name parts s --partition 1/2 --once >first
     [ -s first ] || esdb-tail --name parts s --partition 2/2 --once >/dev/null
-    run -0 esdb-stream truncate s --before 1 --strict
+    run -0 esdb-stream truncate s --before 1 --strict --ignore-subscriptions
     assert_output 'esdb-stream: warning: s: subscription behind had not processed the removed events from position 0 on, and will not get them [affected-consumers]'
     events 1 s | esdb-append -q
     run -0 esdb-stream delete s
@@ -49,12 +49,12 @@ handle() {
     assert_output ''
     local position
     position=$(esdb-read s --limit 1 --jq .position)
-    run -0 esdb-stream truncate s --before 4
+    run -0 esdb-stream truncate s --before 4 --ignore-subscriptions
     assert_output "esdb-stream: warning: s: link l had not processed the removed events from position $position on, and will not copy them [affected-consumers]"
     run -0 esdb-stream truncate s --before 4
     assert_output ''
     start_server
-    run -0 esdb-stream -S "$URL" truncate s --before 5
+    run -0 esdb-stream -S "$URL" truncate s --before 5 --ignore-subscriptions
     assert_output --partial "link l had not processed the removed events from position $((position + 1)) on"
     run -0 curl -sfi -X DELETE "$URL/streams/s"
     assert_output --regexp "Esdb-Message: .*link l had not processed the removed events from position $((position + 2)) on"

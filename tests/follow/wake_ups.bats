@@ -123,7 +123,7 @@ sleeps_until_its_event() {
     start out esdb-tail order-1
     wakes_for esdb-sub parked retry --every failing
     wakes_for esdb-sub seek failing start
-    wakes_for esdb-stream truncate --before 1 a
+    wakes_for esdb-stream truncate --ignore-subscriptions --before 1 a
     wakes_for esdb-scavenge -q --erase "$(esdb-read a --reverse -n 1 | jq -r .event_id)"
     wakes_for esdb-stream delete b
 }

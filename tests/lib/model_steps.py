@@ -86,7 +86,7 @@ class Truncate:
     before: int
 
     def command(self, model: Model) -> Command:
-        return Command(("esdb-stream", "truncate", "--before", str(self.before), "--", self.stream))
+        return Command(("esdb-stream", "truncate", "--no-require-snapshot", "--ignore-subscriptions", "--before", str(self.before), "--", self.stream))
 
     def status(self, model: Model) -> int:
         if not model.exists(self.stream):
@@ -134,7 +134,7 @@ class Erase:
     compact: bool = True
 
     def command(self, model: Model) -> Command:
-        return Command(("esdb-scavenge", "-q", "--erase", f"e{self.number}", *([] if self.compact else ["--no-compact"])))
+        return Command(("esdb-scavenge", "-q", "--no-require-snapshot", "--erase", f"e{self.number}", *([] if self.compact else ["--no-compact"])))
 
     def find(self, model: Model) -> Event | None:
         there = {e.position for e in model.events if not e.removed and e.version not in model.life(e.stream).erased}

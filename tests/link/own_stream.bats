@@ -119,7 +119,7 @@ assert_nowhere() {
     put s 4
     esdb-scavenge -q --erase e4
     assert_fold 0123 next
-    run -0 esdb-scavenge -q --no-compact --erase e1
+    run -0 esdb-scavenge -q --no-compact --no-require-snapshot --erase e1
     assert_output --partial '$link:next: no snapshot is left'
     run -4 esdb-snapshot load --link l
     run -9 fold next

@@ -149,7 +149,16 @@ class Erase(Disturbance):
             self.erase(event_id)
 
     def erase(self, event_id):
-        self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+        self.world.run('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', event_id)
+
+
+class EraseKeepingStates(Erase):
+    """Every state can be computed again here, so none may keep the event."""
+    name = 'erase keeping states'
+    is_slow = True
+
+    def erase(self, event_id: str) -> None:
+        self.world.run('esdb-scavenge', '-q', '--keep-state', '--erase', event_id)
 
 
 class EraseByAddress(Erase):
@@ -160,7 +169,7 @@ class EraseByAddress(Erase):
         self.address = self.world.serve().lines()[0]
 
     def erase(self, event_id):
-        self.world.run('env', 'ESDB_TOKEN_FILE=eraser', 'esdb-scavenge', '-q', '-S', self.address, '--erase', event_id)
+        self.world.run('env', 'ESDB_TOKEN_FILE=eraser', 'esdb-scavenge', '-q', '-S', self.address, '--no-require-snapshot', '--erase', event_id)
 
 
 class ExpireArchives(Scavenge):
@@ -203,7 +212,7 @@ class EraseArchived(Scavenge):
         self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
         self.removed = [i for i in self.removed if i not in self.erased]
         for event_id in sorted(self.erased):
-            self.world.run('esdb-scavenge', '-q', '--erase', event_id)
+            self.world.run('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', event_id)
 
 
 class EraseWithProofs(EraseArchived):
@@ -240,7 +249,7 @@ class EraseArchivedElsewhere(Disturbance):
         if not wait_for(lambda: self.copies_of(self.erased) == len(self.stores) * len(self.erased)):
             raise Broken('the archive is not copied to all nodes')
         world.catch_up()
-        world.run('esdb-scavenge', '-q', '-S', 'c', *(f'--erase={i}' for i in sorted(self.erased)))
+        world.run('esdb-scavenge', '-q', '-S', 'c', '--no-require-snapshot', *(f'--erase={i}' for i in sorted(self.erased)))
         world.catch_up()
         wait_for(lambda: self.copies_of(self.erased) == 0)  # without a scavenge there
         if self.copies_of(self.erased):
@@ -318,7 +327,7 @@ class LateRepeat(Disturbance):
         self.erased = {result.pop('event_id')}
         append = 'esdb-append', '-q', '--source', f'handler:{world.round}'
         world.run(*append, text=json.dumps(result))
-        world.run('esdb-scavenge', '-q', '--erase', world.run('esdb-read', world.victim, '-r', '-n', '1', '-R', '--jq', '.event_id').stdout.strip())
+        world.run('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', world.run('esdb-read', world.victim, '-r', '-n', '1', '-R', '--jq', '.event_id').stdout.strip())
         world.run(*append, text=json.dumps(result))
 
 
@@ -346,7 +355,7 @@ class HardDelete(Disturbance):
 
     def strike(self, read, unread, consumers):
         self.erased = set(self.world.read(self.world.victim))
-        self.world.run('esdb-stream', 'delete', '--hard', f'--confirm={self.world.victim}', self.world.victim)
+        self.world.run('esdb-stream', 'delete', '--no-require-snapshot', '--hard', f'--confirm={self.world.victim}', self.world.victim)
         self.world.run('esdb-scavenge', '-q')
         self.world.victim = None
 
@@ -367,7 +376,7 @@ class EraseAndTell(Disturbance):
         ids = [self.of_victim(read)[0], self.of_victim(unread)[0]]
         self.notices = [(world.victim, '$event-erased', events.index(i)) for i in ids]
         self.erased = {*ids, *world.append([world.event('private')])}
-        world.run('esdb-scavenge', '-q', '--erase-selected', '--all', *(f'--id={i}' for i in sorted(self.erased)))
+        world.run('esdb-scavenge', '-q', '--no-require-snapshot', '--erase-selected', '--all', *(f'--id={i}' for i in sorted(self.erased)))
 
 
 class HardDeleteAndTell(HardDelete, EraseAndTell):
@@ -480,7 +489,7 @@ class RestoreWithArchives(Scavenge):
         world.run('esdb-backup', '-q', '--with-archive', 'complete')
         self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
         self.removed = [i for i in self.removed if i not in self.erased]
-        world.run('esdb-scavenge', '-q', *(f'--erase={i}' for i in sorted(self.erased)))
+        world.run('esdb-scavenge', '-q', '--no-require-snapshot', *(f'--erase={i}' for i in sorted(self.erased)))
         world.run('esdb-backup', '-q', 'complete')
 
         self.old = f'{world.work}/old-{world.round}'
@@ -607,7 +616,7 @@ class HealFromCompacted(Heal):
         self.erased = {self.of_victim(unread)[-1]}
         world.catch_up()
         world.run('esdb-scavenge', '-q', '-S', 'a', '--keep', '2', '--no-require-snapshot', '--ignore-subscriptions', '--', world.victim)
-        world.run('esdb-scavenge', '-q', '-S', 'a', '--erase', *self.erased)
+        world.run('esdb-scavenge', '-q', '-S', 'a', '--no-require-snapshot', '--erase', *self.erased)
         world.catch_up()
         world.run('esdb-scavenge', '-q', '-S', 'c')
         world.was_scavenged = True
@@ -717,7 +726,7 @@ class RevokedToken(Disturbance):
 
 
 ALL = [Disturbance, Scavenge, ScavengeBySize, Erase, EraseByAddress, EraseArchived, EraseArchivedElsewhere, EraseCopied, EraseInBacklog,
-       ScavengeCopies, ScavengeInBacklog, LateRepeat, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
+       ScavengeCopies, ScavengeInBacklog, LateRepeat, EraseKeepingStates, HardDelete, Undelete, Restore, RestoreInsideFrame, ClockBehind,
        EraseAndTell, HardDeleteAndTell, EraseWithProofs, Merge, ScavengeAndMerge, RepairFromBackup,
        OlderCopy, OlderCopyScavenged, OtherStore, Rejoin, Heal, HealFromCompacted, SchemaChange, FailingFilter, LinkRedefined,
        RevokedToken, NameTaken, ExpireArchives, RelocateArchives, RestoreWithArchives, RestoreBesideArchives, LargeLog]

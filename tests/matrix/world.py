@@ -237,7 +237,7 @@ class World:
 
     def compact(self):
         """An erasure makes esdb-scavenge rewrite even a small log."""
-        self.run('esdb-scavenge', '-q', '--erase', *self.append([self.event('filler')]))
+        self.run('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', *self.append([self.event('filler')]))
 
     def catch_up(self):
         """Lets every node show all that was appended."""

@@ -77,18 +77,18 @@ class Honest:
         self.scavenge("--archive")
 
     def erase(self):
-        self.tool(f"esdb-scavenge -q --erase e{self.rng.randrange(self.events)}", statuses=(0, 4))
+        self.tool(f"esdb-scavenge -q --no-require-snapshot --erase e{self.rng.randrange(self.events)}", statuses=(0, 4))
 
     def compress(self):
         self.tool("esdb-scavenge -q " + self.rng.choice(["--compress", "--compress=lz4", "--decompress"]))
 
     def delete(self):
-        action = self.rng.choice(["delete", "undelete", "truncate --before 1"])
+        action = self.rng.choice(["delete", "undelete", "truncate --no-require-snapshot --ignore-subscriptions --before 1"])
         self.tool(f"esdb-stream {action} {self.rng.choice(self.streams)}", statuses=(0, 4))
 
     def close(self):
         stream = self.streams.pop(self.rng.randrange(4))
-        self.tool(f"esdb-stream delete --hard --confirm={stream} {stream}")
+        self.tool(f"esdb-stream delete --hard --no-require-snapshot --confirm={stream} {stream}")
         self.streams.append(f"s{self.events}-next")
 
     def backup(self):

@@ -262,7 +262,7 @@ class Model:
     def erase(self):
         version = self.chance.randrange(self.deleted_before, self.end)
         if version not in self.erased | self.lost:
-            self.store.erase(f'e{version}')
+            self.store.erase(f'e{version}', require_snapshot=False)
             self.erased.add(version)
             self.snapshots = [snapshot for snapshot in self.snapshots if snapshot[1] < version]
 
@@ -272,7 +272,7 @@ class Model:
 
     def truncate(self):
         before = self.chance.randint(self.deleted_before, self.end)
-        tool(self.store, f'esdb-stream truncate --before {before} a')
+        tool(self.store, f'esdb-stream truncate --no-require-snapshot --before {before} a')
         self.removed_before = max(self.removed_before, before)
         self.lost |= set(range(before))
 

@@ -115,11 +115,11 @@ class Store:
     def truncate(self) -> None:
         for stream in self.existing('*', 5) + self.existing('log-*', 1):
             version = int(self.must('esdb-stream', 'version', stream))
-            self.must('esdb-stream', 'truncate', f'--before={self.rng.randint(0, version)}', stream)
+            self.must('esdb-stream', 'truncate', '--no-require-snapshot', '--ignore-subscriptions', f'--before={self.rng.randint(0, version)}', stream)
 
     def erase(self) -> None:
         ids = [json.loads(line)['event_id'] for line in self.must('esdb-read', '--all', '--fields=event_id', statuses=(0, 9)).splitlines()]
-        self.must('esdb-scavenge', '--quiet', *(f'--erase={name}' for name in self.rng.sample(ids, 5)))
+        self.must('esdb-scavenge', '--quiet', '--no-require-snapshot', *(f'--erase={name}' for name in self.rng.sample(ids, 5)))
 
     def archive(self) -> None:
         self.must('esdb-scavenge', '--quiet', '--archive', '--keep=20', '--no-require-snapshot', 'log-*')

@@ -86,7 +86,7 @@ refuses() {
     esdb-stream truncate --before 4 account
     answers 7 esdb-fold --name total --sum .data.n
     put account '{"n":10}' '{"n":20}'
-    esdb-stream truncate --before 5 account
+    esdb-stream truncate --no-require-snapshot --before 5 account
     refuses 'before version 5 were truncated' esdb-fold --name total --sum .data.n
     answers 27 esdb-fold --name total --sum .data.n --no-snapshot
     put other '{"n":2}'

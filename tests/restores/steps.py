@@ -276,7 +276,7 @@ def erase(world: World, ids: list[str]) -> None:
     """Erases in every place, as the manual says, and finds out with a plain scavenge whether that was all."""
     store = world.store
     replace_unused_directories(world)
-    options = [word for name in ids for word in ('--erase', name)]
+    options = ['--no-require-snapshot', *(word for name in ids for word in ('--erase', name))]
     reached = {store.outside} & set(store.places_by_policy().values())  # an inherited directory has to be named
     for place in [place for place in store.places if place not in reached] or ['']:
         result = run_scavenge(world, *place_option(place), *options)

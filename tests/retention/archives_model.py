@@ -300,8 +300,8 @@ class World:
 
     def erase(self):
         if event := self.choose_event():
-            self.call('esdb-scavenge', '--erase', event, store='twin')
-            self.scavenge_everywhere('--erase', event)
+            self.call('esdb-scavenge', '--no-require-snapshot', '--erase', event, store='twin')
+            self.scavenge_everywhere('--no-require-snapshot', '--erase', event)
             self.model.forbidden.add(event)
 
     def delete(self):
@@ -309,7 +309,7 @@ class World:
         if self.call('esdb-stream', 'exists', stream, statuses=(0, NOT_FOUND)).returncode != 0:
             return
         is_permanent = not self.model.closed and self.random.random() < 0.3
-        self.call_both('esdb-stream', 'delete', *['--hard', '--confirm', stream] * is_permanent, stream)
+        self.call_both('esdb-stream', 'delete', *['--hard', '--no-require-snapshot', '--confirm', stream] * is_permanent, stream)
         self.model.forbidden.update(self.model.events[stream])
         self.model.log_begins[stream] = len(self.model.events[stream])
         self.model.lossy.discard(stream)
@@ -337,12 +337,12 @@ class World:
         """The archive comes back with the event still in it."""
         if not (event := self.choose_event()):
             return
-        self.call('esdb-scavenge', '--erase', event, store='twin')
+        self.call('esdb-scavenge', '--no-require-snapshot', '--erase', event, store='twin')
         with self.archives_away():
-            self.call('esdb-scavenge', '--erase', event, statuses=(0, NOT_FOUND, INCOMPLETE))
+            self.call('esdb-scavenge', '--no-require-snapshot', '--erase', event, statuses=(0, NOT_FOUND, INCOMPLETE))
         self.model.forbidden.add(event)
         self.ask(5, kinds=['read'], are_archives_at_hand=False)
-        self.scavenge_everywhere('--erase', event, statuses=(0, NOT_FOUND))
+        self.scavenge_everywhere('--no-require-snapshot', '--erase', event, statuses=(0, NOT_FOUND))
 
     def back_up(self):
         for store in 'twin', 'store':

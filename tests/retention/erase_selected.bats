@@ -104,6 +104,6 @@ seal_and_compact() {
     expired_order invoice
     seal_and_compact
     expired_order order-hidden --no-compact
-    run -0 esdb-scavenge -q --erase-selected 'order-*' --tag ann
+    run -0 esdb-scavenge -q --no-require-snapshot --erase-selected 'order-*' --tag ann
     refute_output --partial remaining-copies
 }

@@ -156,7 +156,7 @@ END
     esdb-scavenge -q --keep 5 a
     run_split esdb-scavenge -q --erase a-22
     assert_message 0 ''
-    run -0 esdb-scavenge -q --erase a-19
+    run -0 esdb-scavenge -q --no-require-snapshot --erase a-19
     assert_output --partial 'warning: a: no snapshot is left of the events before version 17'
     assert_output --partial 'with the program that saved the old one'
 }

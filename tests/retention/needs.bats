@@ -26,10 +26,10 @@ outlive_events() {
 
 @test "an erasure, its dry runs and the doctor name a projection that cannot be rebuilt" {
     outlive_events
-    warns 'a2: the projection total could not go on' esdb-scavenge --erase home --dry-run
-    warns 'a1 and other streams: the projection total could not' esdb-scavenge --erase-selected --all -t T --dry-run
+    warns 'a2: the projection total could not go on' esdb-scavenge --no-require-snapshot --erase home --dry-run
+    warns 'a1 and other streams: the projection total could not' esdb-scavenge --no-require-snapshot --erase-selected --all -t T --dry-run
     assert_equal "$(total)" 6
-    warns 'a2: the projection total cannot go on.*--change.*\[affected-consumers\]' esdb-scavenge --erase home
+    warns 'a2: the projection total cannot go on.*--change.*\[affected-consumers\]' esdb-scavenge --no-require-snapshot --erase home
     run -9 total
     run esdb-doctor
     assert_output --partial 'the projection total must be rebuilt'
@@ -40,7 +40,7 @@ outlive_events() {
 
 @test "a permanent deletion names the projection too" {
     outlive_events
-    warns 'a2: the projection total cannot go on' esdb-stream delete --hard --confirm=a2 a2
+    warns 'a2: the projection total cannot go on' esdb-stream delete --no-require-snapshot --hard --confirm=a2 a2
     run -9 total
 }
 
@@ -107,7 +107,7 @@ outlive_events() {
     esdb-fold --save-snapshot a
     put a 3 6
     assert_empty_stderr esdb-stream truncate a --before 2
-    warns 'a: the fold "tagged" can no longer' esdb-stream truncate a --before 3
+    warns 'a: the fold "tagged" can no longer' esdb-stream truncate a --before 3 --no-require-snapshot
 }
 
 @test "an erasure names the fold that loses its snapshot, though another keeps one" {
@@ -117,8 +117,8 @@ outlive_events() {
     count --save-snapshot a
     esdb-fold --save-snapshot a
     assert_empty_stderr esdb-scavenge --keep 3 a
-    warns 'a: no snapshot would be left .* the fold "tagged"' esdb-scavenge --erase a-5 --dry-run
-    warns 'a: no snapshot is left .* the fold "tagged"' esdb-scavenge --erase a-5
+    warns 'a: no snapshot would be left .* the fold "tagged"' esdb-scavenge --no-require-snapshot --erase a-5 --dry-run
+    warns 'a: no snapshot is left .* the fold "tagged"' esdb-scavenge --no-require-snapshot --erase a-5
     run -9 esdb-fold a
     assert_equal "$(count a)" 5
 }
@@ -136,7 +136,7 @@ outlive_events() {
         run_split esdb-scavenge --dry-run --erase $id
         assert_equal "$status $output" "0 {\"event_id\":\"$id\",\"count\":1}"
     done
-    assert_regex "$stderr" 'link:l: no snapshot would be left'
+    assert_equal "$stderr" '' # the link's archives can restore its snapshot
     run -4 esdb-scavenge --dry-run --erase none
     run -4 esdb-scavenge --dry-run --erase a-1 --source elsewhere
     run -2 esdb-scavenge --dry-run --erase a-1 --compress

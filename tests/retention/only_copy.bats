@@ -283,7 +283,7 @@ purge() {
     plain --save-snapshot a
     esdb-scavenge -q --keep 2 a
     esdb-backup -q --copy backup
-    esdb-scavenge -q --erase secret
+    esdb-scavenge -q --no-require-snapshot --erase secret
     run_split esdb-backup restore --erasures s backup restored
     assert_regex "$stderr" 'warning: a: no snapshot is left of the events before version 2 for the fold "tagged"'
 }

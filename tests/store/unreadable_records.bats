@@ -133,7 +133,7 @@ assert_short_reads_fail() {
     add other 1
     esdb-stream delete filler
     spoil_name other
-    run -0 esdb-scavenge -q --erase secret-4
+    run -0 esdb-scavenge -q --no-require-snapshot --erase secret-4
     run -0 esdb-scavenge -q --erase secret-1
     run -1 grep -r 'secret 4' store
     assert_equal "$(esdb-read secret --with-archive --fields event_id | jq -r .event_id | xargs)" 'secret-2 secret-3'
@@ -152,7 +152,7 @@ assert_short_reads_fail() {
 @test "a server reads and appends other streams after a listing has met a damaged name" {
     add orders 2
     esdb-sub create mailer orders
-    esdb-stream truncate --before 1 orders
+    esdb-stream truncate --ignore-subscriptions --before 1 orders
     spoil_name '$sub:mailer'
     start_server
     http GET /subscriptions

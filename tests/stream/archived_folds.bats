@@ -131,7 +131,7 @@ compact() {
     refuses 'b: retention has removed' --all --sum .data.n
     refuses 'b: retention has removed' --sum .data.n --name all --change
     gives 31 --sum .data.n --name all
-    esdb-scavenge -q --archive=cold --erase "$(esdb-read a --versions 2 | jq -r .event_id)"
+    esdb-scavenge -q --archive=cold --no-require-snapshot --erase "$(esdb-read a --versions 2 | jq -r .event_id)"
     refuses 'must be rebuilt .*, but older events of b' --sum .data.n --name all
 }
 

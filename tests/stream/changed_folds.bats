@@ -227,7 +227,7 @@ versions() { esdb-snapshot list a | jq .version | sort -n | xargs; }
     save_at 1000 1
     save_at 1 {0..11}
     echo 8 | esdb-snapshot save --version 7 a
-    esdb-stream truncate --before 3 a
+    esdb-stream truncate --no-require-snapshot --before 3 a
     esdb-snapshot prune --strict --keep 2 a >pruned
     gives 7 jq .deleted pruned
     gives '2 5 7 10 11' versions

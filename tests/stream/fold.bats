@@ -101,7 +101,7 @@ put() {
     run -9 esdb-fold --init '{"n":10}' plain
     run -9 esdb-fold --init '{"n":10}' --no-snapshot --save-snapshot none
     assert_equal "$(esdb-fold --init '{"n":10}' --no-snapshot own 2>&1)" '{"n":16}'
-    esdb-scavenge -q --erase "$(esdb-read own --versions 1 | jq -r .event_id)"
+    esdb-scavenge -q --no-require-snapshot --erase "$(esdb-read own --versions 1 | jq -r .event_id)"
     run -9 esdb-fold --init '{"n":10}' own
     run -9 esdb-fold --init '{"n":10}' none
     assert_equal "$(esdb-fold --init '{"n":10}' --no-snapshot own 2>&1)" '{"n":14}'

@@ -12,7 +12,7 @@ cut_before() { esdb-scavenge -q --no-require-snapshot --no-warn affected-consume
 newest() { esdb-snapshot list "$1" | jq -csr "max_by(.position).metadata$2"; }
 program_saves() { esdb-snapshot save -q --version "$2" "${@:4}" "$1" <<<"$3"; }
 multiply() { esdb-schema register -q --no-warn affected-consumers Paid --replace --version 2 --step-jq "1=.data *= $1"; }
-erase() { esdb-scavenge -q --no-warn affected-consumers --erase "$(esdb-read "$1" --versions "$2" | jq -r .event_id)"; }
+erase() { esdb-scavenge -q --no-warn affected-consumers --no-require-snapshot --erase "$(esdb-read "$1" --versions "$2" | jq -r .event_id)"; }
 old() { esdb-fold --reduce '. + $event.data' "$@"; }
 new() { esdb-fold --reduce '. + 10 * $event.data' "$@"; }
 
@@ -393,7 +393,7 @@ projection_outlives_events() {
     gives 3 old --name p --keep-state
     put s-1 4
     gives 11 old --name p --strict
-    esdb-scavenge -q --no-compact --no-warn affected-consumers --erase "$(esdb-read s-1 | jq -r .event_id)"
+    esdb-scavenge -q --no-compact --no-warn affected-consumers --no-require-snapshot --erase "$(esdb-read s-1 | jq -r .event_id)"
     run -9 new --name p --keep-state
     assert_output --partial 'must be rebuilt'
     refute_output --partial --keep-state

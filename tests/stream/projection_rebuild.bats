@@ -54,7 +54,7 @@ keep_one() {
     esdb-link create l b --jq .
     esdb-link run --once
     assert_equal "$(esdb-fold --name p --reduce "$texts" --no-snapshot)" '["val-a-1","val-a-2","val-b-1"]'
-    esdb-scavenge -q --erase a.2
+    esdb-scavenge -q --no-require-snapshot --erase a.2
     run -1 grep -rla val-a-2 store
     run -9 esdb-fold --name p --reduce "$texts"
     assert_equal "$(esdb-fold --name p --reduce "$texts" --change)" '["val-b-1"]'
@@ -121,7 +121,7 @@ keep_one() {
     put ab 10
     put ac 100
     esdb-stream delete ab
-    for change in 'esdb-schema register -q A --version 2 --step-jq 1=.' 'esdb-stream undelete ab' 'esdb-scavenge -q --erase ac.100'; do
+    for change in 'esdb-schema register -q A --version 2 --step-jq 1=.' 'esdb-stream undelete ab' 'esdb-scavenge -q --no-require-snapshot --erase ac.100'; do
         put a 4
         sum --upcast 'a*' --change --no-snapshot >was
         keep_one a
@@ -146,7 +146,7 @@ keep_one() {
     put ab 30
     sum
     keep_one a
-    esdb-scavenge -q --erase ab.30
+    esdb-scavenge -q --no-require-snapshot --erase ab.30
     run -9 sum
 }
 
@@ -168,7 +168,7 @@ keep_one() {
     put ab 10
     sum 'a*'
     esdb-stream truncate --before 2 a
-    esdb-scavenge -q --erase ab.10
+    esdb-scavenge -q --no-require-snapshot --erase ab.10
     mkdir cold
     run -9 sum --with-archive=cold
 }

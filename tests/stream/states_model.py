@@ -340,7 +340,7 @@ class World:
         if names:
             name = self.random.choice(names[-6:])
             self.erased.add(name)
-            self.check(self.call('esdb-scavenge', '-q', '--erase', name[2:]))
+            self.check(self.call('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', name[2:]))
             self.check_files()
 
     def restore(self):

@@ -17,7 +17,7 @@ folds() {
     add a b
     folds '0 2' "${sum[@]}" --strict
     add a a
-    esdb-stream truncate a --before 2
+    esdb-stream truncate --no-require-snapshot a --before 2
     esdb-stream delete b
     folds 9 "${sum[@]}"
     folds 9 "${sum[@]}" --no-warn removed-events,saved-state
@@ -28,7 +28,7 @@ folds() {
 @test "a refused first run leaves no projection, and an empty result is doubted too" {
     new_store
     add a a
-    esdb-stream truncate a --before 1
+    esdb-stream truncate --no-require-snapshot a --before 1
     folds 9 --name total a --sum .data.n
     run -0 esdb-sub list
     refute_output --partial total

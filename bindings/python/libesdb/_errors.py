@@ -75,6 +75,10 @@ class Incomplete(Error):
     """Events that the answer needs were removed, the result may be wrong, or a strict Store has met a doubt."""
 
 
+class StillNeeded(Error):
+    """A subscription or a saved state needs what was to be truncated, erased or permanently deleted. Nothing was changed."""
+
+
 class OtherHistory(Error):
     """The bookmark or condition is from another store, or from before a restore."""
 
@@ -83,7 +87,7 @@ class OutcomeUnknown(Error):
     """The events may have been written. Appending them again with the same ids and `idempotent` is safe."""
 
 
-_BY_CODE: dict[int, type[Error]] = {c.EPOISONED: Poisoned, c.EHISTORY: OtherHistory}
+_BY_CODE: dict[int, type[Error]] = {c.EPOISONED: Poisoned, c.EHISTORY: OtherHistory, c.ENEEDED: StillNeeded}
 _BY_STATUS: dict[int, type[Error]] = {
     1: SystemFailure,
     2: UsageError,
@@ -152,6 +156,10 @@ def _exception(code: int, cause: Any) -> Error:
     message = (cause.text or c.strerror(code)).decode(errors="replace")
     message = re.sub(r"--no-warn ([a-z-]+(?:,[a-z-]+)*)", r'no_warn="\1"', message)
     message = message.replace("--no-archive", "archive=False")
+    message = message.replace("--no-require-snapshot", "require_snapshot=False")
+    message = message.replace("--ignore-subscriptions", "ignore_subscriptions=True")
+    if kind is StillNeeded:
+        message = message.replace("--keep-state=NAME", "keep_state=[NAME]").replace("--keep-state", "keep_state=True")
     if kind is SystemFailure:
         error = kind(-code, message)  # the code is -errno
     else:

@@ -25,6 +25,7 @@ ECONFLICT = -10002
 EPOISONED = -10009
 EHISTORY = -10010
 EINCOMPLETE = -10011
+ENEEDED = -10013
 
 # Expected versions
 ANY = -2
@@ -153,6 +154,15 @@ NewEvent = struct(
     binary=c_bool,
     system=c_bool,
     epoch_us=c_uint64,
+)
+
+Consent = struct(
+    "consent",
+    without_snapshot=c_bool,
+    ignore_subscriptions=c_bool,
+    keeps_all_states=c_bool,
+    kept_states=P(Text),
+    kept_state_count=c_size_t,
 )
 
 ReceiptStream = struct(
@@ -468,7 +478,9 @@ snapshot_release = function("snapshot_release", None, P(Snapshot))
 aggregate_load = function("aggregate_load", c_int, c_void_p, Text, c_uint, c_char_p, P(Aggregate), P(Error))
 aggregate_release = function("aggregate_release", None, P(Aggregate))
 
-event_erase_all = function("event_erase_all", c_int, c_void_p, P(Text), c_size_t, Text, Text, P(c_uint64), P(Error))
+event_erase_with = function("event_erase_with", c_int, c_void_p, P(Text), c_size_t, Text, Text, P(Consent), P(c_uint64), P(Error))
+stream_delete_with = function("stream_delete_with", c_int, c_void_p, Text, c_int64, P(Consent), P(Receipt), P(Error))
+stream_truncate_with = function("stream_truncate_with", c_int, c_void_p, Text, c_uint64, P(Consent), P(Receipt), P(Error))
 
 _free = ctypes.CDLL(None).free
 _free.restype = None

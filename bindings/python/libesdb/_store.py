@@ -174,6 +174,13 @@ def _copy_receipt(receipt: Any) -> Receipt:
     return Receipt(position=position, versions=versions, existed=receipt.existed)
 
 
+def _consent(keep_state: bool | str | Iterable[str], require_snapshot: bool, ignore_subscriptions: bool = False) -> Any:
+    if not isinstance(require_snapshot, bool) or not isinstance(ignore_subscriptions, bool):
+        raise TypeError("require_snapshot and ignore_subscriptions must be bools")
+    names, count = c.texts([] if isinstance(keep_state, bool) else keep_state)
+    return c.Consent(not require_snapshot, ignore_subscriptions, keep_state is True, names, count)
+
+
 class Store:
     """An open store, which threads and forked children may share.
 
@@ -665,24 +672,54 @@ class Store:
             c.snapshot_release(snapshot)
 
     @_in_turn
-    def delete(self, stream: str | UUID, *, expect: int = c.ANY, hard: bool = False) -> None:
-        """Deletes a stream; with `hard`, permanently."""
+    def delete(
+        self,
+        stream: str | UUID,
+        *,
+        expect: int = c.ANY,
+        hard: bool = False,
+        keep_state: bool | str | Iterable[str] = False,
+        require_snapshot: bool = True,
+    ) -> None:
+        """Deletes a stream; with `hard`, permanently. `keep_state` and `require_snapshot` then work as in erase()."""
         if not isinstance(hard, bool):
             raise TypeError(f"hard must be a bool, not {type(hard).__name__}")
+        if not hard and (keep_state or not require_snapshot):
+            raise UsageError("keep_state and require_snapshot need hard=True")
+        consent = _consent(keep_state, require_snapshot)
         with self._pool.borrow() as handle:
-            call(c.stream_delete, handle.db, c.text(stream), c.number(expect, least=c.EXISTS), hard, None)
+            name, expected = c.text(stream), c.number(expect, least=c.EXISTS)
+            if hard:
+                call(c.stream_delete_with, handle.db, name, expected, consent, None)
+            else:
+                call(c.stream_delete, handle.db, name, expected, False, None)
 
     @_in_turn
-    def erase(self, *event_ids: str | UUID, reason: str = "") -> int:
+    def truncate(self, stream: str | UUID, *, before: int, require_snapshot: bool = True, ignore_subscriptions: bool = False) -> None:
+        """Permanently hides the versions below `before`.
+
+        Raises StillNeeded if a saved state, or a subscription that is not running, needs them. The two options accept that."""
+        consent = _consent(False, require_snapshot, ignore_subscriptions)
+        with self._pool.borrow() as handle:
+            call(c.stream_truncate_with, handle.db, c.text(stream), c.number(before), consent, None)
+
+    @_in_turn
+    def erase(
+        self, *event_ids: str | UUID, reason: str = "", keep_state: bool | str | Iterable[str] = False, require_snapshot: bool = True
+    ) -> int:
         """Erases the events with these ids, in all streams, and returns their number, which may be 0.
 
         That includes archived, deleted and truncated events. The next compaction removes their bytes. Raises Incomplete
-        if some archives are out of reach; the next scavenge that reaches them erases the events there."""
+        if some archives are out of reach; the next scavenge that reaches them erases the events there.
+
+        Raises StillNeeded if that would destroy the only copy of a saved state. keep_state=True keeps all such states
+        unchanged, and a list of names keeps those. require_snapshot=False gives up the others."""
+        consent = _consent(keep_state, require_snapshot)
         counts = (c_uint64 * len(event_ids))()
         with self._pool.borrow() as handle:
             ids, id_count = c.texts(event_ids)
             any_source = c.Text()
-            call(c.event_erase_all, handle.db, ids, id_count, any_source, c.text(reason), counts)
+            call(c.event_erase_with, handle.db, ids, id_count, any_source, c.text(reason), consent, counts)
         return sum(counts)
 
     load_aggregate_async = _awaitable(load_aggregate)

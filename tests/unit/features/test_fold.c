@@ -191,7 +191,9 @@ static void test_snapshots_and_tombstones(void **unused) {
     assert_int_equal(save(s.db, "a", 1, 0), 0);
     assert_done(esdb_stream_truncate(s.db, a, 2, NULL, &err), &err);
     expect_state(s.db, "a", "{\"n\":4}", 1);
-    assert_done(esdb_stream_truncate(s.db, a, 3, NULL, &err), &err);
+    assert_int_equal(esdb_stream_truncate(s.db, a, 3, NULL, NULL), ESDB_ENEEDED);
+    const struct esdb_consent consent = {.without_snapshot = true};
+    assert_done(esdb_stream_truncate_with(s.db, a, 3, &consent, NULL, &err), &err);
     struct esdb_fold_result r; /* version 2 is in neither: no state, but of what is left when that is asked for */
     esdb_fold *f = folded(s.db, "a", 0, UINT64_MAX);
     assert_code(esdb_fold_next(f, &r, &err), ESDB_EINCOMPLETE, &err);

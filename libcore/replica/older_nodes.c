@@ -1,4 +1,4 @@
-#include "libcore/ops/older_nodes.h"
+#include "libcore/replica/older_nodes.h"
 
 #include <stdlib.h>
 

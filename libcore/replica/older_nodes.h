@@ -1,6 +1,6 @@
 /* older_nodes.h: which members of a cluster run an older version of esdb-raftd than this program's. */
-#ifndef ES_OPS_OLDER_NODES_H
-#define ES_OPS_OLDER_NODES_H
+#ifndef ES_REPLICA_OLDER_NODES_H
+#define ES_REPLICA_OLDER_NODES_H
 
 #include "libcore/esdb.h"
 
