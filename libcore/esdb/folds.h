@@ -93,8 +93,9 @@ struct esdb_fold_result {
 ESDB_API int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error *err);
 
 /* Saves the last state returned by esdb_fold_next() as a snapshot if at least `every` (>= 1) events were folded since
- * the snapshot it started from, and a salvage has lost none; otherwise returns ESDB_END. ESDB_EUSAGE: a fold could not start from this state, or it
- * has init or ESDB_UPCAST without ESDB_FOLD_WILL_SAVE. Other errors as for esdb_snapshot_save(). */
+ * the snapshot it started from, or if it started from none. Otherwise, and if a salvage has lost events, it returns ESDB_END.
+ * ESDB_EUSAGE: a fold could not start from this state, or it has init or ESDB_UPCAST without ESDB_FOLD_WILL_SAVE.
+ * Other errors as for esdb_snapshot_save(). */
 ESDB_API int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err);
 
 /* Events skipped because of ESDB_FOLD_SKIP_INVALID. */

@@ -59,7 +59,7 @@ const struct es_option es_fold_snapshot_options[] = {
      .rest_help = "fold up to this version, inclusive", .rest_argument = "N",
      .other_names = "--version --versions --to --to-version --at-version --until-version --max-version --revision "
                     "--limit -n"},
-    {0, "save-snapshot", "[N]", "save the state if at least N events (default 1) follow the last snapshot",
+    {0, "save-snapshot", "[N]", "save the state if it has no snapshot, or at least N events (default 1) follow that",
      .flags = ES_REMOTE | ES_REQUIRED, .rest_help = "save the state if at least N events came after the last snapshot",
      .rest_argument = "N", .other_names = "--snapshot --cache"},
     {0, "no-snapshot", NULL, "ignore snapshots, and accept that removed events are left out", .flags = ES_REMOTE,

@@ -189,14 +189,11 @@ put() {
 }
 
 @test "--save-snapshot: the next fold starts there; =N waits for N events" {
-    put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}'
-    run esdb-fold --save-snapshot=3 a
-    assert_output '{"n":3}'
-    run esdb-snapshot exists a
-    assert_failure 4
-    put a '{"n":{"$sum":4}}'
-    esdb-fold --save-snapshot=3 a >/dev/null
+    put a '{"n":{"$sum":1}}' '{"n":{"$sum":2}}' '{"n":{"$sum":4}}'
+    run esdb-fold --save-snapshot=5 a
+    assert_output '{"n":7}'
     put a '{"n":{"$sum":8}}'
+    esdb-fold --save-snapshot=2 a >/dev/null
     run esdb-fold --per-stream a
     assert_output '{"stream_id":"a","version":3,"events":1,"snapshot_version":2,"state":{"n":15}}'
     run esdb-fold --per-stream --no-finalize --upto 2 a

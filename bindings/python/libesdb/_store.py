@@ -587,8 +587,8 @@ class Store:
     ) -> State:
         """Merges the events' data as esdb-fold does, or runs the jq program `reduce` with the variables `args`.
 
-        A fold of one stream starts from its snapshot, and saves a new one if it had to fold `save_every`
-        events or more. `archive` says where to find archived events, as for read().
+        A fold of one stream starts from its snapshot, and saves a new one if it had none, or had to fold
+        `save_every` events or more. `archive` says where to find archived events, as for read().
 
         Raises Incomplete if selected events were removed. snapshot=False ignores snapshots, and folds what is left."""
         if args and ("event" in args or "state" in args):
