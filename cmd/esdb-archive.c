@@ -4,7 +4,6 @@
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
 #include "format/system_streams.h"
-#include "libcore/base/timespec.h"
 #include "libcore/options/argument_options.h"
 
 static const struct es_option options[] = {
@@ -104,9 +103,7 @@ static void refuse_filters(const char *reason) {
 static void check_delete_old(struct cmd_archive_request *r, char **streams, int count) {
     char stream[256];
     uint64_t from, to;
-    (void)cmd_value("before", es_parse_time, 0); /* it is parsed again by the store's clock */
-    if (es_time_lacks_unit(r->before))
-        cmd_usage_error("--before: '%s' has no unit; write a time such as -365d for 365 days ago", r->before);
+    (void)cmd_value("before", es_parse_cutoff, 0); /* it is parsed again by the store's clock */
     cmd_refuse_both("before", "lost");
     cmd_refuse_both("before", "link");
     refuse_filters("delete --before deletes whole archives");

@@ -343,7 +343,7 @@ static void parse(struct request *q, const struct cmd_args *args) {
         cmd_usage_error("%s: no continuous backup is there; an ordinary one is verified without --store", t->where);
     q->action = check_form(args, q->is_continuous);
     t->limits.timeout_ms = cmd_milliseconds_in("timeout", 1, 86400000, TIMEOUT_MS, "from 1ms to 24h");
-    t->keep_us = cmd_has("keep") ? cmd_age("keep") : KEEP_MS * 1000;
+    t->keep_us = cmd_value("keep", es_parse_removal_age, KEEP_MS * 1000);
     t->history = parse_history(q->action == FORGET ? args->operands[2] : cmd_text("history"));
     check_place(q);
     if (q->tar)

@@ -135,7 +135,7 @@ int main(int argc, char **argv) {
 
     cmd_begin(&tool, &args, argc, argv);
     take_settings(&settings);
-    policy.max_age_us = cmd_age("max-age");
+    policy.max_age_us = cmd_value("max-age", es_parse_removal_age, 0);
     policy.max_count = cmd_number("max-count", 0);
     from_log = cmd_has("from-log");
     if (args.count > 1)

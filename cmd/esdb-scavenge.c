@@ -79,7 +79,7 @@ static const struct cmd_tool tool = {
 
 static void take_rules(struct cmd_scavenge_request *q) {
     esdb_retention_init(&q->r);
-    q->r.before_us = cmd_value("before", es_parse_time, q->r.before_us);
+    q->r.before_us = cmd_value("before", es_parse_cutoff, q->r.before_us);
     if (cmd_has("before") && q->r.before_us == 0) /* 0 means no such rule; no event is older than 1 */
         q->r.before_us = 1;
     /* No version is below 0, and any rule takes the place of the policies. */

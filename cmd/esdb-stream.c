@@ -125,7 +125,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->has_before = cmd_has("before");
     r->before = cmd_number("before", 0);
     r->has_max_age = cmd_has("max-age");
-    r->max_age_us = cmd_age("max-age");
+    r->max_age_us = cmd_value("max-age", es_parse_removal_age, 0);
     r->has_max_count = cmd_has("max-count");
     r->max_count = cmd_number("max-count", 0);
     r->has_max_size = cmd_has("max-size");

@@ -218,6 +218,8 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
     struct esdb_error err = {0};
     esdb_archive *all = NULL;
     run.status = cmd_report(es_leader_time_parse(db, r->before, &run.before_us, &err), &err);
+    if (run.status == 0)
+        run.status = cmd_report(es_cutoff_check(db, run.before_us, &err), &err);
     if (run.status == 0 && !r->archive)
         run.status = cmd_report(es_expiry_check_directories(db, &r->q, &err), &err);
     if (run.status == 0 && !r->archive)

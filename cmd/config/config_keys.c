@@ -110,9 +110,8 @@ bool cmd_key_accepts(const struct cmd_key *key, const char *value, char why[CMD_
                  least % 1000 ? least : least / 1000, least % 1000 ? "ms" : "s", most / HOUR_MS);
         use = range;
         break;
-    case CMD_KEY_AGE: /* a unit is required, and "m" might be taken for months */
-        ok = es_parse_age(value, &n, NULL) == 0 &&
-             (n == 0 || !(cmd_parse_number(value, &n) || value[strlen(value) - 1] == 'm'));
+    case CMD_KEY_AGE:
+        ok = es_parse_removal_age(value, &n, NULL) == 0;
         use = "an age such as 90d, 12h or 30min";
         break;
     case CMD_KEY_CODEC:

@@ -12,7 +12,7 @@ struct esdb_retention {
     const struct esdb_text *streams; /* names or patterns; none: all except system streams */
     size_t stream_count;
     unsigned flags;            /* ESDB_LITERAL */
-    uint64_t before_us;        /* events older than this; 0: not set */
+    uint64_t before_us;        /* events older than this; 0: not set. ESDB_EUSAGE: later than tomorrow */
     uint64_t before_version;   /* versions below this; UINT64_MAX: not set */
     uint64_t keep;             /* all but this many of the newest events; UINT64_MAX: not set */
     bool without_snapshot;     /* include versions that no snapshot covers */

@@ -9,6 +9,7 @@
 #include "format/text/utf8.h"
 #include "libcore/base/error.h"
 #include "libcore/base/number.h"
+#include "libcore/base/timespec.h"
 #include "libcore/os/clock.h"
 
 #define DIGITS "0123456789"
@@ -108,6 +109,38 @@ int es_parse_time(const char *text, uint64_t *epoch_us, struct esdb_error *err) 
     if (esdb_time_parse(fmt_text(text), es_clock_us(), epoch_us, &why) != 0)
         return es_fail(err, ESDB_EUSAGE, "'%.200s': %s", text, why.text);
     return 0;
+}
+
+/* Beside hours or seconds, as in "1h30m", an "m" cannot be taken for months. */
+static bool may_mean_months(const char *text) {
+    const char *m = strchr(text, 'm');
+
+    return m && m > text && strchr(DIGITS " \t", m[-1]) && strchr(DIGITS " \t", m[1]) && !strpbrk(text, "hs");
+}
+
+/* `time` is the text as a relative time, and `sign` what the user writes before an age. */
+static int check_unit(const char *text, const char *time, const char *sign, struct esdb_error *err) {
+    if (es_time_lacks_unit(time))
+        return es_fail(err, ESDB_EUSAGE, "'%.200s' has no unit; write %s365d for days, or %s365s for seconds", text,
+                       sign, sign);
+    return may_mean_months(time) ? refuse(text, "may mean minutes or months; write min or month", err) : 0;
+}
+
+int es_parse_removal_age(const char *text, uint64_t *us, struct esdb_error *err) {
+    char time[64];
+    const int rc = es_parse_age(text, us, err);
+
+    snprintf(time, sizeof time, "-%s", text);
+    return rc == 0 && *us > 0 ? check_unit(text, time, "", err) : rc;
+}
+
+int es_parse_cutoff(const char *text, uint64_t *epoch_us, struct esdb_error *err) {
+    const int rc = es_parse_time(text, epoch_us, err);
+
+    if (rc == 0 && text[strspn(text, " \t\r\n")] == '+')
+        return refuse(text, "is in the future, so even the newest events would go; an age begins with -, as in -30d",
+                      err);
+    return rc == 0 ? check_unit(text, text, "-", err) : rc;
 }
 
 int es_parse_position_or_time(const char *text, bool *is_position, uint64_t *out, struct esdb_error *err) {

@@ -22,7 +22,12 @@ int es_parse_age(const char *text, uint64_t *us, struct esdb_error *err);
 /* A point in time, as for esdb_time_parse(), relative to now. */
 int es_parse_time(const char *text, uint64_t *epoch_us, struct esdb_error *err);
 
-/* Either of the two. A number that could also be a year or a date is refused. */
+/* The same two for a removal, where a slip destroys events. They refuse a number without a unit, an "m" that may mean months, and a
+ * time with "+", which find(1) would take for an age. es_cutoff_check() has the limit for times in the future. */
+int es_parse_removal_age(const char *text, uint64_t *us, struct esdb_error *err);
+int es_parse_cutoff(const char *text, uint64_t *epoch_us, struct esdb_error *err);
+
+/* A position or a time. A number that could also be a year or a date is refused. */
 int es_parse_position_or_time(const char *text, bool *is_position, uint64_t *out, struct esdb_error *err);
 
 /* Only checks that the text is UTF-8, and not empty. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/leader_time.h"
 #include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
 #include "libcore/files/segment.h"
@@ -417,7 +418,8 @@ static int make_plan(esdb *db, const struct esdb_retention *r, bool by_size, esd
 }
 
 int esdb_plan_make(esdb *db, const struct esdb_retention *r, esdb_plan **out, struct esdb_error *err) {
-    return make_plan(db, r, false, out, err);
+    const int rc = es_cutoff_check(db, r->before_us, err);
+    return rc == 0 ? make_plan(db, r, false, out, err) : rc;
 }
 
 int es_plan_make_for_size(esdb *db, const struct esdb_retention *r, const struct esdb_text *patterns, size_t count,

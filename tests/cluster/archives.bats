@@ -339,7 +339,7 @@ only_on_stopped_c() {
     start_node b
     wait_for 30 healthy b
     wait_for 30 grep -q restored_position b/store.yaml
-    for node in a b; do run -3 esdb-archive -S $node delete --before 2200-01-01 s; done
+    for node in a b; do run -3 esdb-archive -S $node delete --before tomorrow s; done
     run -9 esdb-scavenge -q -S b --erase e3
     holds shared '0 1 2 3 4 5 6 7 8'
     esdb-stream set -S a --archive=shared/archive s
@@ -370,7 +370,7 @@ only_on_stopped_c() {
     scavenge a
     for n in a b c; do wait_for 30 has $n "$key s/9-10.archive"; done
     kill_node c
-    esdb-archive -S b delete -q --before 2200-01-01 s
+    esdb-archive -S b delete -q --before tomorrow s
     start_node c
     for n in a b c; do
         wait_for 30 has $n ''
@@ -382,7 +382,7 @@ only_on_stopped_c() {
     cluster_start a b c
     archived a --archive=shared
     esdb-read -S b --consistent s --count --no-archive
-    esdb-archive -S b delete -q --archive shared --before 2200-01-01 s
+    esdb-archive -S b delete -q --archive shared --before tomorrow s
     events 2 s | esdb-append -S a -q
     run -0 scavenge a --archive=shared
     assert_output ''
@@ -390,10 +390,10 @@ only_on_stopped_c() {
         events 2 s | esdb-append -S $n -q
         scavenge $n --archive=cold-$n
     done
-    esdb-archive -S c delete -q --archive cold-c --before 2200-01-01 s
-    esdb-archive -S a delete -q --archive shared --before 2200-01-01 s
+    esdb-archive -S c delete -q --archive cold-c --before tomorrow s
+    esdb-archive -S a delete -q --archive shared --before tomorrow s
     run -9 esdb-read -S a s --with-archive=shared --count
-    esdb-archive -S b delete -q --archive cold-b --before 2200-01-01 s
+    esdb-archive -S b delete -q --archive cold-b --before tomorrow s
     run -0 esdb-read -S b s --with-archive=cold-b --count
     assert_output 1
     assert_empty_stdout find shared cold-b cold-c -type f

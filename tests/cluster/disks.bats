@@ -132,8 +132,8 @@ assert_resumes() {
     done
     wait_for 30 caught_up
     hold_sync_lock c
-    esdb-archive -S a delete -q --archive=cold-a --before 2200-01-01 of-a
-    esdb-archive -S c delete -q --archive=cold-c --before 2200-01-01 of-c 3>&- &
+    esdb-archive -S a delete -q --archive=cold-a --before tomorrow of-a
+    esdb-archive -S c delete -q --archive=cold-c --before tomorrow of-c 3>&- &
     expiry=$!
     sleep 3 # sleep: the sync takes this long
     release_syncs

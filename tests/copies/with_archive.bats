@@ -389,7 +389,7 @@ fork_inside_archive() {
 }
 
 @test "the advice for a lost directory also works if all archives have expired" {
-    esdb-archive delete -q --before 2200-01-01T00:00:00Z a
+    esdb-archive delete -q --before tomorrow a
     backs_up_silently
     rm -r cold
     esdb-backup restore bk new 2>advice

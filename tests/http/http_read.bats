@@ -261,8 +261,10 @@ same_as() {
     expect 204 POST /streams/s/undelete
     expect 204 POST '/streams/s/truncate?before=3'
     assert_equal "$(esdb-read s --count)" 1
-    expect 204 PUT '/policies/s*?max-age=90'
-    assert_equal "$(header Esdb-Message)" '"--max-age 90: seconds; write 90d for days"'
+    expect 400 PUT '/policies/s*?max-age=90'
+    expect 204 PUT '/policies/s*?max-count=5'
+    expect 204 PUT '/policies/s*?max-age=90d'
+    assert_equal "$(header Esdb-Message)" '"s*: --max-count no longer applies (--update keeps it)"'
     same_as /policies esdb-stream set
     expect 400 DELETE '/streams/s?hard'
     expect 400 DELETE '/streams/a%20b?hard'

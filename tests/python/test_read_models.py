@@ -139,7 +139,7 @@ def test_a_rebuild_searches_the_directories_of_archive_policies_too(store, tmp_p
 def test_an_interrupted_rebuild_does_not_need_what_it_has_read(store):
     remove(store, 'order-0 order-3')
     first, bookmark = run(store, None, most=2)
-    tool(store, 'esdb-archive delete -q --before 2200-01-01 order-0')
+    tool(store, 'esdb-archive delete -q --before tomorrow order-0')
     remove(store, 'order-1', how='--no-warn removed-events')
     second, bookmark = run(store, bookmark, most=2)
     assert first + second == ALL
@@ -172,7 +172,7 @@ def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
     if loss == 'elsewhere':
         shutil.move(tmp_path / 'old/order-1', tmp_path)
     if loss == 'deleted':
-        tool(store, 'esdb-archive delete -q --before 2200-01-01 order-1')
+        tool(store, 'esdb-archive delete -q --before tomorrow order-1')
     if loss == 'missing':
         shutil.rmtree(f'{store.path}/archive/order-1')
     with raises(libesdb.Incomplete, match='order-1.*archive=WHERE'):

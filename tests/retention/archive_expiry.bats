@@ -215,9 +215,9 @@ files() {
     esdb-fold a --reduce '. + 1' --init 0 --save-snapshot
     events 4 a | esdb-append -q
     esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
-    run -0 esdb-archive delete -q --before 2200-01-01 --dry-run a
+    run -0 esdb-archive delete -q --before tomorrow --dry-run a
     assert_output --partial '[affected-consumers]'
-    run -0 esdb-archive delete -q --before 2200-01-01 a
+    run -0 esdb-archive delete -q --before tomorrow a
     assert_output --partial '[affected-consumers]'
 }
 
@@ -287,12 +287,12 @@ archive_by_policy() {
     esdb-backup restore -q copy store
     esdb-stream set --archive=cold a
     assert_silent esdb-archive delete -q --before @2000 a
-    run -0 esdb-archive delete -q --before 2200-01-01 a
+    run -0 esdb-archive delete -q --before tomorrow a
     assert_output --regexp 'another history.*\[missing-archives\]'
     assert_equal "$(files)" a/4-9.archive
-    run -0 esdb-archive delete --dry-run --before 2200-01-01 a
+    run -0 esdb-archive delete --dry-run --before tomorrow a
     rm "${output##*: }"
-    assert_silent esdb-archive delete --before 2200-01-01 a
+    assert_silent esdb-archive delete --before tomorrow a
     assert_silent esdb-archive verify -q
 }
 

@@ -19,7 +19,7 @@ night() {
 }
 
 verify() { esdb-archive verify -q --strict --archive "$1"; }
-expire() { esdb-archive delete -q --before 2200-01-01T00:00:00Z "$@"; }
+expire() { esdb-archive delete -q --before tomorrow "$@"; }
 
 @test "a strict verification fails for a directory whose archives have moved away" {
     assert_silent verify old

@@ -47,8 +47,8 @@ confirm() {
     assert_silent esdb-scavenge -q
     refused 9 esdb-doctor -q
     refused 3 esdb-archive delete a/0-2.archive
-    refused 3 esdb-archive delete --before 2200-01-01 a
-    refused 3 esdb-archive delete --before 2200-01-01 --dry-run a
+    refused 3 esdb-archive delete --before tomorrow a
+    refused 3 esdb-archive delete --before tomorrow --dry-run a
     add 2
     refused 9 esdb-scavenge --dry-run
     refused 9 esdb-scavenge -q --allow-kept
@@ -237,14 +237,14 @@ backup_keeps_what_cold_loses() {
 
 @test "expiring only the spare copy gives nothing up either" {
     restore_with_spares
-    esdb-archive delete -q --archive=copy/archive --before 2200-01-01 a
+    esdb-archive delete -q --archive=copy/archive --before tomorrow a
     backup_keeps_what_cold_loses
 }
 
 @test "an expiry that names no location gives the events up, although a former directory has a copy" {
     restore_with_spares
     esdb-stream set --archive '*'
-    assert_silent esdb-archive delete -q --strict --before 2200-01-01 a
+    assert_silent esdb-archive delete -q --strict --before tomorrow a
     rm -r cold
     assert_silent esdb-backup -q --strict --with-archive ./whole
 }

@@ -378,7 +378,7 @@ copy_archives() {
     night a
     cp -a old/. new
     rm -r old/a
-    assert_silent esdb-archive delete -q --archive=new --before 2200-01-01 a b
+    assert_silent esdb-archive delete -q --archive=new --before tomorrow a b
     cp -a old/. new
     assert_silent esdb-archive delete --archive=new b/0-3.archive
     rm -r old/b
@@ -397,14 +397,14 @@ copy_archives() {
         esdb-backup -q restore backup "$copy"
         assert_silent esdb-archive relocate -S "$copy" old new
         assert_equal "$(esdb-read -S "$copy" a --with-archive --count)" 5
-        run -3 esdb-archive delete -S "$copy" --before 2200-01-01 a
+        run -3 esdb-archive delete -S "$copy" --before tomorrow a
         assert_output --partial "--archive=$here/new"
     done
     esdb-stream set -S rehearsal --archive a
     esdb-archive delete -S rehearsal --lost --archive=new
     assert_exists new/a/0-3.archive
     esdb-stream set -S replacement --archive=new a
-    assert_silent esdb-archive delete -q -S replacement --before 2200-01-01 a
+    assert_silent esdb-archive delete -q -S replacement --before tomorrow a
     assert_not_exists new/a/0-3.archive
 }
 

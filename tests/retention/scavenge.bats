@@ -344,7 +344,7 @@ system() {
     assert_equal "$(versions a2)" '6 7 8 9 '
 }
 
-@test "an omitted limit is cleared with a message; --update keeps it; an age without a unit is seconds" {
+@test "an omitted limit is cleared with a message; --update keeps it" {
     esdb-stream set --max-age 90d --max-count 1000 'a*'
     run_split esdb-stream set --max-age 30d 'a*'
     assert_success
@@ -352,8 +352,8 @@ system() {
     run_split esdb-stream set --update --max-count 7 'a*'
     assert_equal "$status|$output|$stderr" '0||'
     assert_equal "$(esdb-stream set)" '{"pattern":"a*","max_age_us":2592000000000,"max_count":7}'
-    run_split esdb-stream set --max-count 0 --max-age 90 'a*'
-    assert_equal "$status|$stderr" '0|esdb-stream: --max-age 90: seconds; write 90d for days'
+    run_split esdb-stream set --max-count 0 --max-age 90s 'a*'
+    assert_equal "$status|$stderr" '0|'
     assert_equal "$(esdb-stream set)" '{"pattern":"a*","max_age_us":90000000}'
     run esdb-stream set --update 'a*'
     assert_failure 2
