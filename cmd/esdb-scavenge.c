@@ -63,6 +63,7 @@ static const struct cmd_tool tool = {
     .notes =
         "Without a rule, the retention policies and size limits apply, and events hidden earlier are removed.\n"
         "Streams with an archive policy (esdb-stream set --archive) are always archived first.\n"
+        "Any other stream is archived where its last removal was, until you run esdb-stream set --no-archive.\n"
         "In a cluster, ages and relative times count from the leader's clock.\n"
         "An event in $meta:STREAM first hides the events from readers. Then sealed segments are rewritten without\n"
         "them, while readers and writers continue. Positions and versions never change.\n"
@@ -296,7 +297,7 @@ static bool has_archives_without_policy(esdb *db) {
 }
 
 /* The events go to the store's own archive if somebody may have asked for one: a configuration file that cannot be read,
- * or the host's own runs, which a client cannot see. */
+ * or the host's own runs, which a client cannot see. A stream that was last archived elsewhere continues there. */
 static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     const char *key = "defaults.retention.archive";
 
@@ -311,10 +312,12 @@ static void archive_if_in_doubt(esdb *db, struct cmd_scavenge_request *q) {
     else if (cmd_client_variable("SERVED") && !cmd_config_source_of(cmd_key_find(key)) &&
              has_archives_without_policy(db))
         es_warn(ES_WARN_IGNORED_OPTION,
-                "archiving removed events in the store: it has archives, and the server does not set %s", key);
+                "archiving removed events in the store: it has archives, and the server does not set %s. A stream that "
+                "was last archived elsewhere continues there",
+                key);
     else
         return;
-    q->archive = true;
+    q->archive = q->archives_in_doubt = true;
 }
 
 /* The first archive creates the configured directory. If it has had archives, the search names it as not examined. */

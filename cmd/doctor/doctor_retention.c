@@ -69,8 +69,9 @@ static void report_unarchived(struct doctor *d) {
     f.text = cmd_doctor_text("%s has archives and a limit, but no archive policy%s", found.stream_id,
                              found.has_more ? "; the same goes for other streams" : "");
     f.advice =
-        "A scavenge that is not told to archive removes its events for good. To have every scavenge archive them, "
-        "use esdb-stream set --archive=DIR PATTERN.";
+        "A scavenge that is not told to archive continues where the last one did, but removes the events of new "
+        "streams "
+        "for good. To archive those too, use esdb-stream set --archive=DIR PATTERN; --no-archive ends the archiving.";
     cmd_doctor_report(d, f);
 }
 

@@ -10,6 +10,7 @@ struct cmd_scavenge_request {
     struct esdb_retention r;
     bool all, dry_run, plan, no_compact, compress, decompress, quiet, json;
     bool archive, has_codec, allows_kept;
+    bool archives_in_doubt;  /* nobody has asked for `archive` */
     struct esdb_codec codec; /* of --compress=CODEC */
     const char *where;       /* of archives; NULL: the default */
     const char *inherited;   /* the configured directory, if a restored store leaves it alone; or NULL */

@@ -194,6 +194,7 @@ static void note_archive(void *context, struct esdb_text stream, const char *key
 static struct es_archiving archiving_of(const struct cmd_scavenge_request *q, struct cmd_written *written) {
     return (struct es_archiving){.where = written->where,
                                  .is_default = !q->where || !cmd_was_given("archive"),
+                                 .is_last_resort = q->archives_in_doubt,
                                  .codec = q->codec,
                                  .saved = note_archive,
                                  .context = written};

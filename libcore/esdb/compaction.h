@@ -61,8 +61,9 @@ ESDB_API void esdb_plan_set_archive(esdb_plan *p, esdb_archive *a);
  * the plan may have been applied in part, and can safely be applied again.
  *
  * Unless esdb_plan_set_archive() has named a location, a stream with an archive policy (esdb-stream set --archive) is
- * first archived where that says; erasures and compactions reach those directories too. ESDB_EINCOMPLETE: such a location
- * cannot be used, so its streams keep their events; the others are cut.
+ * first archived where that says; erasures and compactions reach those directories too. Any other stream whose last removal
+ * was archived is archived in the same directory. ESDB_EINCOMPLETE: such a location cannot be used, so its streams keep their
+ * events; the others are cut.
  *
  * A node of a cluster removes nothing if a majority has not confirmed its log (ESDB_EUNAVAILABLE), or if the plan follows
  * a policy or a size limit that has changed since (ESDB_ECONFLICT). */

@@ -1,5 +1,5 @@
-/* unarchived_limits.h: finds the streams that have archives and a limit, but no archive policy. Their events are archived only for as
- * long as every scavenge is told to do so. */
+/* unarchived_limits.h: finds the streams that have archives and a limit, but no archive policy. New streams like them are archived
+ * only if their first scavenge is told to do so. */
 #ifndef ES_OPS_UNARCHIVED_LIMITS_H
 #define ES_OPS_UNARCHIVED_LIMITS_H
 

@@ -4,19 +4,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "format/tombstone_record.h"
+#include "format/system_streams.h"
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_cluster.h"
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_plan.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/base/each.h"
-#include "libcore/base/warning.h"
 #include "libcore/files/known_place.h"
+#include "libcore/index/link_stream.h"
 #include "libcore/index/unique_versions.h"
 #include "libcore/os/calls.h"
-#include "libcore/query/one_event.h"
-#include "libcore/query/removals.h"
 #include "libcore/retention/index_space.h"
 #include "libcore/retention/retention.h"
 
@@ -33,18 +31,24 @@ void es_plan_set_archiving(esdb_plan *p, const struct es_archiving *how) {
 
 static int load_policies(esdb *db, esdb_plan *p, struct esdb_error *err) {
     es_archive_policies_release(&p->archive_policies);
+    es_last_locations_release(&p->last_locations);
     p->lacks_location = false;
     if (p->archiving.where && !p->archiving.is_default)
         return 0;
     free(p->own_folder);
     p->own_folder = es_archive_own_place(db);
-    return p->own_folder ? es_archive_policies_load(db, &p->archive_policies, err) : es_fail(err, -ENOMEM, "a plan");
+    const int rc =
+        p->own_folder ? es_archive_policies_load(db, &p->archive_policies, err) : es_fail(err, -ENOMEM, "a plan");
+    if (rc != 0 || (p->archiving.where && !p->archiving.is_last_resort))
+        return rc;
+    return es_last_locations_find(db, &p->cuts, &p->archive_policies, &p->last_locations, err);
 }
 
 /* Returns the policy that stands for the location of a stream. NULL: the caller's location applies, if there is one. */
 static const struct es_archive_policy *policy_for(const esdb_plan *p, struct esdb_text stream) {
     const struct es_archive_policy *policy = es_archive_policy_of(&p->archive_policies, stream);
-    return policy ? es_archive_policy_at(&p->archive_policies, policy->directory) : NULL;
+    return policy ? es_archive_policy_at(&p->archive_policies, policy->directory)
+                  : es_last_location_of(&p->last_locations, stream);
 }
 
 const char *es_plan_location_of(const esdb_plan *p, struct esdb_text stream) {
@@ -74,46 +78,19 @@ static const struct esdb_cut *first_cut_for(const esdb_plan *p, const struct es_
     return NULL;
 }
 
-/* ---- streams that seem to lack a policy ---- */
-
-static int stop_at_removal(void *removal, const struct esdb_event *e) {
-    return es_removal_read(e, removal) ? ESDB_END : 0;
-}
-
-static bool was_last_removal_archived(esdb *db, struct esdb_text stream) {
-    char room[FMT_NAME_ROOM];
-    const struct esdb_text meta = fmt_name_join(room, FMT_META_PREFIX, stream);
-    const struct esdb_query q = es_stream_query(&meta, ESDB_WITH_SYSTEM | ESDB_REVERSE);
-    struct es_removal last = {0};
-    return meta.at && es_each_event(db, &q, stop_at_removal, &last, NULL) >= 0 && last.archived;
-}
-
-static void warn_of_unarchived(esdb *db, const esdb_plan *p) {
-    const struct esdb_cut *first = NULL;
-    bool has_others = false;
-    if (p->archiving.where)
-        return;
-    for (ES_EACH(esdb_cut, cut, p->cuts)) {
-        if (has_others || !goes_to(p, cut, NULL) || !was_last_removal_archived(db, cut->stream_id))
-            continue;
-        has_others = first != NULL;
-        if (!first)
-            first = cut;
-    }
-    if (first)
-        es_warn(ES_WARN_REMOVED_EVENTS,
-                "%.*s%s: this scavenge removes events without an archive, although the last one archived them; to have "
-                "every scavenge archive them, use esdb-stream set --archive[=DIRECTORY]",
-                (int)first->stream_id.len, first->stream_id.at, has_others ? " and other streams" : "");
-}
-
 /* ---- archiving ---- */
 
 static void refuse(esdb_plan *p, struct esdb_text stream, const struct esdb_error *cause, struct esdb_error *refusal) {
-    const struct esdb_text pattern = es_archive_policy_of(&p->archive_policies, stream)->pattern;
+    const struct es_archive_policy *policy = es_archive_policy_of(&p->archive_policies, stream);
     struct esdb_error why = {0};
-    es_fail(&why, ESDB_EINCOMPLETE, "%.*s: events are kept, because they cannot be archived: %s", (int)pattern.len,
-            pattern.at, cause->text);
+    if (policy)
+        es_fail(&why, ESDB_EINCOMPLETE, "%.*s: events are kept, because they cannot be archived: %s",
+                (int)policy->pattern.len, policy->pattern.at, cause->text);
+    else
+        es_fail(&why, ESDB_EINCOMPLETE,
+                "%.*s: events are kept, because they cannot be archived as the last scavenge did: %s. Add "
+                "--archive=WHERE, or end the archiving with esdb-stream set --no-archive PATTERN",
+                (int)stream.len, stream.at, cause->text);
     snprintf(why.stream_id, sizeof why.stream_id, "%.*s", (int)stream.len, stream.at);
     p->lacks_location = true;
     if (refusal->code == 0)
@@ -154,9 +131,16 @@ static int archive_cuts(esdb *db, esdb_plan *p, const struct es_archive_policy *
     return rc;
 }
 
+/* The location of a last archive has no pattern. */
+static int check_if_last_location(esdb *db, const struct es_archive_policy *policy, struct esdb_error *err) {
+    return policy->pattern.at ? 0 : es_last_location_check(db, policy->directory, err);
+}
+
 static int open_location(esdb *db, esdb_plan *p, const struct es_archive_policy *policy, esdb_archive **out,
                          struct esdb_error *err) {
-    const int rc = es_archive_open_directory(db, policy->directory, ESDB_APPEND, &p->opened, out, err);
+    int rc = check_if_last_location(db, policy, err);
+    if (rc == 0)
+        rc = es_archive_open_directory(db, policy->directory, ESDB_APPEND, &p->opened, out, err);
     if (rc != 0 || *out != p->opened) /* a handle of the caller keeps its settings */
         return rc;
     esdb_archive_on_save(*out, p->archiving.saved, p->archiving.context);
@@ -217,8 +201,9 @@ int es_plan_write_archives(esdb *db, esdb_plan *p, struct esdb_error *refusal, s
         return rc;
     for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force))
         archive_by_policy(db, p, policy, refusal);
+    for (ES_EACH(es_archive_policy, last, p->last_locations.locations))
+        archive_by_policy(db, p, last, refusal);
     remember_disks(db, p);
-    warn_of_unarchived(db, p);
     if (db->settings.replicated && p->unconfirmed.code == 0) /* a node with nothing to archive reports on them too */
         (void)es_archive_open_directories(db, ESDB_READ, &p->opened, NULL);
     return 0;
@@ -246,6 +231,18 @@ static int preview_location(esdb *db, const char *where, struct esdb_error *err)
     return rc;
 }
 
+static void preview_policy(esdb *db, esdb_plan *p, const struct es_archive_policy *policy, struct esdb_error *refusal) {
+    const struct esdb_cut *first = first_cut_for(p, policy);
+    struct esdb_error why = {0};
+    if (!first)
+        return;
+    if (check_if_last_location(db, policy, &why) < 0 ||
+        (policy->directory && es_archive_check_directory(db, policy->directory, &why) < 0) ||
+        es_archive_check_inherited(db, es_plan_location_of(p, first->stream_id), &why) < 0 ||
+        preview_location(db, es_plan_location_of(p, first->stream_id), &why) < 0)
+        refuse(p, first->stream_id, &why, refusal);
+}
+
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct esdb_error refusal = {0};
     int rc = load_policies(db, p, err);
@@ -253,16 +250,9 @@ int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err) {
         rc = preview_location(db, p->archiving.where, err);
     if (rc != 0)
         return rc;
-    for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force)) {
-        const struct esdb_cut *first = first_cut_for(p, policy);
-        struct esdb_error why = {0};
-        if (!first)
-            continue;
-        if ((policy->directory && es_archive_check_directory(db, policy->directory, &why) < 0) ||
-            es_archive_check_inherited(db, es_plan_location_of(p, first->stream_id), &why) < 0 ||
-            preview_location(db, es_plan_location_of(p, first->stream_id), &why) < 0)
-            refuse(p, first->stream_id, &why, &refusal);
-    }
-    warn_of_unarchived(db, p);
+    for (ES_EACH(es_archive_policy, policy, p->archive_policies.in_force))
+        preview_policy(db, p, policy, &refusal);
+    for (ES_EACH(es_archive_policy, last, p->last_locations.locations))
+        preview_policy(db, p, last, &refusal);
     return es_pass_on(err, refusal.code, &refusal);
 }

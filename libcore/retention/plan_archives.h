@@ -1,7 +1,7 @@
 /* plan_archives.h: where the cuts of a plan are archived.
  *
  * A cut goes to the location that the caller has named, or else to that of its stream's archive policy, or else to the caller's
- * default; if that location cannot be used, the events stay. */
+ * default, or else to where the stream was last archived (last_locations.h). If that location cannot be used, the events stay. */
 #ifndef ES_RETENTION_PLAN_ARCHIVES_H
 #define ES_RETENTION_PLAN_ARCHIVES_H
 
@@ -9,8 +9,9 @@
 
 /* All of it is borrowed until the plan is closed. */
 struct es_archiving {
-    const char *where; /* the caller's location; NULL: none */
-    bool is_default;   /* archive policies come before it */
+    const char *where;   /* the caller's location; NULL: none */
+    bool is_default;     /* archive policies come before it */
+    bool is_last_resort; /* so does the location of the last archive */
 
     /* For the locations of archive policies, as in esdb_archive_set_codec() and esdb_archive_on_save(): */
     struct esdb_codec codec;
@@ -21,14 +22,14 @@ struct es_archiving {
 /* Comes after esdb_plan_set_archive(), which a plan with a location needs unless it is only previewed. */
 void es_plan_set_archiving(esdb_plan *p, const struct es_archiving *how);
 
-/* For a dry run: gives the warnings of esdb_plan_apply() about archives. ESDB_EINCOMPLETE: the directory of a policy could not be
+/* For a dry run: finds the locations as esdb_plan_apply() does. ESDB_EINCOMPLETE: one that the caller has not named could not be
  * used. ESDB_EUNAVAILABLE: the disk of the caller's location is not mounted. */
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err);
 
 /* After a plan was applied or previewed: returns the location for a stream, or NULL if it is not archived. */
 const char *es_plan_location_of(const esdb_plan *p, struct esdb_text stream);
 
-/* Returns whether events have stayed because the location of their archive policy could not be used. */
+/* Returns whether events have stayed because the location of their archive policy or last archive could not be used. */
 bool es_plan_lacks_location(const esdb_plan *p);
 
 /* ---- the steps of esdb_plan_apply() ---- */

@@ -442,6 +442,7 @@ void esdb_plan_close(esdb_plan *p) {
     es_buffer_release(&p->names);
     es_holds_release(&p->holds);
     es_archive_policies_release(&p->archive_policies);
+    es_last_locations_release(&p->last_locations);
     free(p->own_folder);
     free(p);
 }

@@ -5,6 +5,7 @@
 #include "libcore/archive/locations/archive_policy.h"
 #include "libcore/base/buffer.h"
 #include "libcore/files/handle.h"
+#include "libcore/retention/last_locations.h"
 #include "libcore/retention/plan_archives.h"
 
 /* ---- what holds events back (retention_holds.c) ---- */
@@ -64,7 +65,8 @@ struct esdb_plan {
     esdb_archive *archive; /* borrowed; NULL: none */
     struct es_archiving archiving;
     struct es_archive_policies archive_policies; /* empty if the caller's location comes first */
-    char *own_folder;                            /* its path; owned */
+    struct es_last_locations last_locations;
+    char *own_folder;     /* its path; owned */
     esdb_archive *opened; /* the chain of the policies' locations, while the plan is being applied */
     bool lacks_location;
 

@@ -120,9 +120,10 @@ class Scavenge:
             cuts = [after, *(v for v in reversed(range(after)) if not life.hides(v))]  # which leave 0, 1, 2, ... events
             before = cuts[self.keep] if self.keep < len(cuts) else 0
             if model.exists(stream) and before > life.first:
-                if self.archive:
+                archives = self.archive or life.archives
+                if archives:
                     model.archived |= {(stream, v) for v in range(life.truncated, before) if v not in life.erased}  # deleted ones too
-                live(model, stream, told.pop(stream, []), truncated=before)
+                live(model, stream, told.pop(stream, []), truncated=before, archives=archives)
         expect(not told, f"events of more streams were removed: {told}")
 
 

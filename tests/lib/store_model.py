@@ -37,6 +37,7 @@ class Life:
     deleted: int = 0
     truncated: int = 0
     archived_from: int = 0
+    archives: bool = False  # the last scavenge has archived, and so will the next one
     erased: frozenset[int] = frozenset()
     closed: bool = False
 

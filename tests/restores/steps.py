@@ -147,6 +147,8 @@ class Scavenge(Step):
         is_unmounted = world.is_away and is_outside
         if not old or (is_unmounted and not store.in_archives(place)):
             return
+        if not place:  # or the scavenge would archive where the last one did
+            set_archive_policy(world, self.stream, '')
         is_uncertain = any(e.name in store.unfinished for e in store.events if e.stream == self.stream)
         rule = ['--keep', str(self.keep)] if self.keep and not is_uncertain else ['--before-version', str(old[-1].version + 1)]
         # Once a scavenge has warned and gone on, the place shows an archive, just as if the older ones had been moved to tape.
@@ -162,7 +164,7 @@ class Scavenge(Step):
         else:
             world.require(result, 'a scavenge', 0, *[9] * bool(store.unfinished or store.shared_places or is_unmounted))
         if result.status == 0:
-            self.check_messages(world, result, place)
+            self.check_messages(world, result)
         store.removed.update(dict.fromkeys(old, span))
         if place:
             store.archived.update(dict.fromkeys(old, place))
@@ -174,10 +176,8 @@ class Scavenge(Step):
         if self.compacts:
             check_status_tells_of_erasures(world, result)
 
-    def check_messages(self, world: World, result: Result, place: str) -> None:
+    def check_messages(self, world: World, result: Result) -> None:
         store, expected = world.store, []
-        if not place and any(e.stream == self.stream for e in (*store.archived, *store.expired, *store.left_out)):
-            expected.append('without an archive')
         if world.is_configured and self.archive == 'own':
             expected.append('--archive without a location')
         if configured_place(world) == OWN and not self.archive and self.stream not in store.places_by_policy():

@@ -159,23 +159,20 @@ secrets_in() {
     assert_not_exists ran
 }
 
-@test "without a policy, a scavenge warns if it stops archiving a stream" {
+@test "without a policy, a scavenge stops archiving a stream only after --no-archive" {
     ten a
     cut() { esdb-scavenge -q --no-require-snapshot a --keep "$@"; }
     assert_silent cut 9
     assert_silent cut 8 --archive=old
     assert_silent cut 7 --archive=old --dry-run
-    for option in --dry-run --json; do
-        run -0 cut 7 "$option"
-        assert_output --regexp 'a: this scavenge removes events without an archive.*\[removed-events\]'
-    done
+    assert_silent cut 7 --dry-run
+    assert_silent cut 7
     esdb-stream set --archive=old a
     assert_silent cut 6
     esdb-stream set --no-archive a
-    run -0 cut 5
-    assert_output --partial 'removes events without an archive'
+    assert_silent cut 5
     assert_silent cut 4
-    assert_archives old/a/{1-1,3-3}.archive
+    assert_archives old/a/{1-1,2-2,3-3}.archive
 }
 
 @test "erasures and permanent deletions reach the directories of policies" {
@@ -229,7 +226,7 @@ secrets_in() {
     esdb-stream set --max-count 1 '*'
     start_server
     esdb-scavenge -q -S "$URL"
-    assert_archives old/{a/0-4,a/5-8,b/0-4}.archive store/archive/b/5-8.archive
+    assert_archives old/{a,b}/{0-4,5-8}.archive
 }
 
 @test "a dry run of an erasure does not need the configured directory before it was used" {

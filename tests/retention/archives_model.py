@@ -271,6 +271,8 @@ class World:
         if begin == len(events):
             return stream, []
         end = self.model.log_begins[stream] = self.random.randint(begin + 1, len(events))
+        if not options:  # or the scavenge would archive where the last one did
+            self.call('esdb-stream', 'set', '--no-archive', stream)
         self.call('esdb-scavenge', '--no-require-snapshot', '--ignore-subscriptions', f'--before-version={end}', *options, stream)
         return stream, events[begin:end]
 

@@ -87,10 +87,10 @@ static int take_record(struct es_archive_policies *all, const struct esdb_event 
     struct es_archive_policy p = {.pattern = fmt_name_after(e->stream_id, FMT_POLICY_PREFIX),
                                   .position = e->position,
                                   .stays_inherited = fmt_text_is(fmt_json_get(data, INHERITED), "true")};
-    if (fmt_text_is(value, "false"))
-        return 0;
     if (es_pool_keep(&all->texts, &p.pattern) < 0)
         return -ENOMEM;
+    if (fmt_text_is(value, "false"))
+        return es_buffer_add(&all->withdrawn, &p, sizeof p);
     if (!fmt_text_is(value, "true")) {
         char *directory = es_pool_alloc(&all->texts, value.len + 1);
         if (!directory)
@@ -150,6 +150,7 @@ int es_archive_policies_load_one(esdb *db, struct esdb_text pattern, struct es_a
 void es_archive_policies_release(struct es_archive_policies *all) {
     es_pattern_list_release(&all->patterns);
     es_buffer_release(&all->in_force);
+    es_buffer_release(&all->withdrawn);
     es_pool_release(&all->texts);
 }
 

@@ -18,7 +18,8 @@ struct es_archive_policy {
 
 /* All zero: none. */
 struct es_archive_policies {
-    struct es_buffer in_force; /* struct es_archive_policy, in byte order of the patterns */
+    struct es_buffer in_force;  /* struct es_archive_policy, in byte order of the patterns */
+    struct es_buffer withdrawn; /* the same for the patterns whose newest record ends archiving */
     struct es_pattern_list patterns;
     struct es_pool texts;
 };
