@@ -41,6 +41,7 @@ static const struct cmd_tool tool = {
                 "esdb-stream set --max-age 90d --max-count 1000 'orders-*'\n"
                 "esdb-stream set --update --max-age 30d 'orders-*'\n"
                 "esdb-stream set --max-size 20G --archive 'logs-*'\n"
+                "esdb-stream set --remove 'orders-*'\n"
                 "esdb-stream set\n"
                 "# which of 4 partitions the stream belongs to\n"
                 "esdb-stream partition orders-1 4\n"
@@ -75,7 +76,8 @@ static const struct {
 };
 
 static bool has_setting(const struct cmd_stream_request *r) {
-    return r->has_max_age || r->has_max_count || r->has_max_size || r->archive || r->no_archive;
+    return r->has_max_age || r->has_max_count || r->has_max_size || r->archive || r->no_archive || r->declares_logs ||
+           r->removes;
 }
 
 /* Checks for options and operands that the action requires. */
@@ -94,7 +96,7 @@ static void check(const struct cmd_stream_request *r, const struct cmd_args *arg
         cmd_usage_error("%s: only one %s is allowed; run the command once for each", name,
                         r->action == SET ? "PATTERN" : "STREAM");
     if (r->action == SET && has_setting(r) != (count > 0))
-        cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count, --max-size or --archive"
+        cmd_usage_error(count > 0 ? "set: missing --max-age, --max-count, --max-size, --archive or --remove"
                                   : "set: missing PATTERN; '*' means all streams");
     if (cmd_has("output") && (r->count || (r->action == SET && count > 0)))
         cmd_usage_error("--output is for a list: it cannot be used with %s; leave out --output",
@@ -133,6 +135,7 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
     r->archive = cmd_has("archive");
     r->directory = cmd_archive_where("archive");
     r->no_archive = cmd_has("no-archive");
+    r->removes = cmd_has("remove");
     r->seed = cmd_number("seed", 0);
     r->expected = ESDB_ANY;
     for (const struct cmd_given *g = cmd_first("expect"); g; g = cmd_next(g))
@@ -143,6 +146,9 @@ static void parse(struct cmd_stream_request *r, struct cmd_args *args) {
         cmd_usage_error("truncate takes --before VERSION; a limit can only be used with set, and the events then stay "
                         "until you run esdb-scavenge");
     cmd_check_action_options(actions[r->action].name);
+    r->declares_logs = r->action == SET && cmd_has("no-require-snapshot");
+    if (r->removes && (r->has_max_age || r->has_max_count || r->has_max_size || r->declares_logs || r->update))
+        cmd_usage_error("--remove drops all limits of the PATTERN; set new ones with another command");
     cmd_refuse_both("archive", "no-archive");
     cmd_refuse_both("regex", "literal");
     if (r->flags & ESDB_REGEX && args->count == 1)

@@ -2,6 +2,7 @@
 #include "cmd/doctor/doctor.h"
 #include "libcore/ops/overdue_events.h"
 #include "libcore/ops/unarchived_limits.h"
+#include "libcore/retention/log_streams.h"
 
 /* Holding events back is what snapshots and subscriptions are meant to do, so this is only a note. */
 static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held reason) {
@@ -27,6 +28,22 @@ static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held 
     if (streams > 1)
         f.text = cmd_doctor_text("%s; %zu streams wait in this way", f.text, streams);
     f.command = cmd_doctor_text("esdb-scavenge -S %s --dry-run", d->store);
+    cmd_doctor_report(d, f);
+}
+
+static void report_unsaved(struct doctor *d, const esdb_plan *plan) {
+    struct es_unsaved_streams u;
+    struct esdb_error err = {0};
+    const int rc = es_plan_find_unsaved(d->db, plan, &u, &err);
+    if (rc != 0)
+        cmd_doctor_failed(d, rc, &err);
+    if (rc != 0 || u.count == 0)
+        return;
+    struct doctor_finding f = {DOCTOR_NOTE, .advice = "Save a snapshot of it, or declare that such streams are logs:"};
+    f.text = cmd_doctor_text("%s is not taken for a log, because %s has snapshots%s", cmd_doctor_string(u.first),
+                             u.similar, u.count > 1 ? "; the same goes for other streams" : "");
+    f.command =
+        cmd_doctor_text("esdb-stream set -S %s --no-require-snapshot %s", d->store, cmd_doctor_operand(u.pattern));
     cmd_doctor_report(d, f);
 }
 
@@ -90,6 +107,7 @@ void cmd_doctor_retention(struct doctor *d) {
         report_held(d, plan, ESDB_HELD_BY_SUBSCRIPTION);
         report_held(d, plan, ESDB_HELD_BY_SNAPSHOT);
         conclude(d, plan);
+        report_unsaved(d, plan);
         report_unarchived(d);
     } else {
         cmd_doctor_failed(d, rc, &err);

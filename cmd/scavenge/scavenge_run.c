@@ -20,6 +20,7 @@
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/freed_space.h"
+#include "libcore/retention/log_streams.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/parked_copies.h"
 #include "libcore/retention/plan_archives.h"
@@ -314,9 +315,18 @@ static void hint_at_tiny_archives(const struct cmd_scavenge_request *q, const es
     cmd_out_flush(cmd_stdout());
     es_hint(
         "%zu archives of so few events take more space than those did in the log; to keep short streams in the store, "
-        "end their policy with esdb-stream set --no-archive --max-age 0 PATTERN, and run esdb-scavenge --compact-only "
+        "end their policy with esdb-stream set --no-archive --remove PATTERN, and run esdb-scavenge --compact-only "
         "--compress",
         archives);
+}
+
+static void tell_of_unsaved_streams(esdb *db, const esdb_plan *p) {
+    struct es_unsaved_streams u;
+    if (es_plan_find_unsaved(db, p, &u, NULL) == 0 && u.count > 0)
+        cmd_message("%.*s%s: not taken for a log, because %s has snapshots. Save one, or declare that such streams are "
+                    "logs: esdb-stream set -S %s --no-require-snapshot %s",
+                    (int)u.first.len, u.first.at, u.count > 1 ? " and other streams" : "", u.similar,
+                    ES_SHELL_WORD(cmd_store_label(db)), ES_SHELL_OPERAND(u.pattern));
 }
 
 int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, bool *has_failed) {
@@ -337,7 +347,7 @@ int cmd_carry_out(esdb *db, const struct cmd_scavenge_request *q, esdb_plan *p, 
     const int status = rc == 0 ? cmd_show_cuts(db, q, p, &written) : cmd_report(rc, &err);
     cmd_out_flush(cmd_stdout());
     if (rc == 0)
-        es_hint_at_unsaved_streams(db, p, q->plan || q->dry_run);
+        tell_of_unsaved_streams(db, p);
     if (rc == 0 && !q->dry_run)
         hint_at_tiny_archives(q, p, written.count);
     for (size_t i = 0; i < written.count; i++)

@@ -32,7 +32,7 @@ struct cmd_stream_request {
     uint64_t before;
     bool has_max_age, has_max_count, has_max_size, update; /* set */
     uint64_t max_age_us, max_count, max_size;
-    bool archive, no_archive;
+    bool archive, no_archive, declares_logs, removes;
     const char *directory; /* of the archives; NULL: the store's own */
     uint64_t seed;         /* hash */
 };

@@ -1,4 +1,5 @@
-/* stream_policy.c: esdb-stream set. A policy, a size limit and an archive policy are separate records, but are shown together. */
+/* stream_policy.c: esdb-stream set. A policy, a size limit, an archive policy and a declaration of logs are separate records,
+ * but are shown together. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,14 +16,14 @@
 
 #define AGE_ROOM 32
 
-/* The columns for archives and sizes appear only in a store that needs them. */
-enum first_column { ARCHIVE_COLUMN, SIZE_COLUMN, AGE_COLUMN };
+/* The columns for logs, archives and sizes appear only in a store that needs them. */
+enum first_column { LOGS_COLUMN, ARCHIVE_COLUMN, SIZE_COLUMN, AGE_COLUMN };
 
 /* All that is set for one pattern. */
 struct pattern_limits {
     struct esdb_policy policy;
     uint64_t max_size;
-    bool archives;
+    bool archives, has_logs;
     const char *directory; /* NULL: the store's own */
 };
 
@@ -31,7 +32,8 @@ struct stored_limits {
     const struct esdb_policy *policies;
     const struct esdb_size_limit *sizes;
     const struct es_archive_policy *archives;
-    size_t policy_count, size_count, archive_count;
+    const struct esdb_text *logs;
+    size_t policy_count, size_count, archive_count, log_count;
 };
 
 static void print_record(const struct pattern_limits *l) {
@@ -47,6 +49,8 @@ static void print_record(const struct pattern_limits *l) {
         es_put_bool(b, "archive", true);
     if (l->directory)
         es_put_string(b, "archive_directory", l->directory);
+    if (l->has_logs)
+        es_put_bool(b, "require_snapshot", false);
     cmd_print_record(b);
 }
 
@@ -70,18 +74,21 @@ static const char *name_location(const struct pattern_limits *l) {
 }
 
 static void print_row(const struct pattern_limits *l, enum first_column first) {
-    static const struct cmd_table_column columns[] = {{.title = "archived in"},
+    static const struct cmd_table_column columns[] = {{.title = "logs"},
+                                                      {.title = "archived in"},
                                                       {.title = "max size", .is_number = true},
                                                       {.title = "max age", .is_number = true},
                                                       {.title = "max count", .is_number = true},
                                                       {.title = "pattern"}};
     const struct esdb_policy *p = &l->policy;
     char size[CMD_SIZE_ROOM], age[AGE_ROOM], count[20];
-    const struct esdb_text row[] = {
-        fmt_text(l->archives ? name_location(l) : "-"),
-        fmt_text(l->max_size ? cmd_size_as_option(l->max_size, size) : "-"),
-        fmt_text(p->max_age_us ? name_age(p->max_age_us, age) : "-"),
-        p->max_count ? (struct esdb_text){count, cmd_put_number(count, p->max_count)} : fmt_text("-"), p->pattern};
+    const struct esdb_text row[] = {fmt_text(l->has_logs ? "yes" : "-"),
+                                    fmt_text(l->archives ? name_location(l) : "-"),
+                                    fmt_text(l->max_size ? cmd_size_as_option(l->max_size, size) : "-"),
+                                    fmt_text(p->max_age_us ? name_age(p->max_age_us, age) : "-"),
+                                    p->max_count ? (struct esdb_text){count, cmd_put_number(count, p->max_count)}
+                                                 : fmt_text("-"),
+                                    p->pattern};
 
     cmd_table_row(cmd_stdout(), columns + first, sizeof row / sizeof *row - first, row + first, '\n');
 }
@@ -111,36 +118,29 @@ static void put_plain(struct cmd_out *out, const struct pattern_limits *l) {
         cmd_out_text(out, "; removed events are archived in ");
         cmd_out_plain(out, fmt_text(name_location(l)));
     }
-    cmd_out_text(out, "\n");
+    cmd_out_text(out, l->has_logs ? "; streams without snapshots are logs\n" : "\n");
 }
 
-/* Returns the limit that is not given: with --update, the old one; otherwise none, after a message if there was one. */
-static uint64_t other_limit(const struct cmd_stream_request *r, const char *option, const char *pattern, uint64_t old) {
-    if (old && !r->update)
+/* Returns a limit of the new policy. One that is not given is dropped, except with --update. */
+static uint64_t new_limit(const struct cmd_stream_request *r, bool is_given, uint64_t given, uint64_t old) {
+    return is_given ? given : r->update ? old : 0;
+}
+
+static void tell_if_dropped(const char *pattern, const char *option, bool is_given, uint64_t old, uint64_t now) {
+    if (old && !now && !is_given)
         cmd_message("%s: %s no longer applies (--update keeps it)", pattern, option);
-    return r->update ? old : 0;
 }
 
-static void warn_if_covers(struct esdb_text broader, const char *pattern, const char *removal, const char *kind) {
-    const struct esdb_text own = fmt_text(pattern);
-    if (!fmt_text_equal(broader, own) && fmt_is_system(broader) == fmt_is_system(own) &&
-        esdb_pattern_match(broader, own))
-        es_warn(ES_WARN_IGNORED_OPTION, "%s: %s; the %s of %.*s still applies to it", pattern, removal, kind,
-                (int)broader.len, broader.at);
-}
-
-/* A limit of 0 looks like an exemption from broader patterns, but is none. */
-static void warn_of_broader_limits(const struct cmd_stream_request *r, const char *pattern,
-                                   const struct esdb_policy *now, const struct stored_limits *s) {
-    const char *by_zero = "0 only removes its own limit";
-    const bool removes_policy = (r->has_max_age || r->has_max_count) && !now->max_age_us && !now->max_count;
-    for (size_t i = 0; removes_policy && i < s->policy_count; i++)
-        warn_if_covers(s->policies[i].pattern, pattern, by_zero, "policy");
-    for (size_t i = 0; r->has_max_size && r->max_size == 0 && i < s->size_count; i++)
-        warn_if_covers(s->sizes[i].pattern, pattern, by_zero, "size limit");
-    for (size_t i = 0; r->no_archive && i < s->archive_count; i++)
-        warn_if_covers(s->archives[i].pattern, pattern, "--no-archive only takes back its own --archive",
-                       "archive policy");
+static void warn_of_broader_archiving(struct esdb_text own, const struct stored_limits *s) {
+    for (size_t i = 0; i < s->archive_count; i++) {
+        const struct esdb_text broader = s->archives[i].pattern;
+        if (!fmt_text_equal(broader, own) && fmt_is_system(broader) == fmt_is_system(own) &&
+            esdb_pattern_match(broader, own))
+            es_warn(
+                ES_WARN_IGNORED_OPTION,
+                "%.*s: --no-archive only takes back its own --archive; the archive policy of %.*s still applies to it",
+                (int)own.len, own.at, (int)broader.len, broader.at);
+    }
 }
 
 static void print_new(struct pattern_limits l) {
@@ -154,34 +154,55 @@ static void print_new(struct pattern_limits l) {
     free(absolute);
 }
 
-/* `l` has the old limits. The archive comes first, so that no scavenge finds a new limit without it. The size comes next, because
- * fewer patterns can have one: then a refusal changes nothing. */
-static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct pattern_limits l,
-               const struct stored_limits *all) {
-    struct esdb_error err = {0};
-    struct esdb_policy *p = &l.policy;
-    int rc = 0;
-    p->pattern = fmt_text(pattern);
+static struct pattern_limits changed(const struct cmd_stream_request *r, struct pattern_limits l) {
     if (r->archive || r->no_archive) {
         l.archives = r->archive;
         l.directory = r->directory;
     }
-    if (r->archive)
-        rc = es_archive_policy_set(db, p->pattern, r->directory, &err);
-    if (rc == 0 && r->has_max_size) {
+    if (r->has_max_size || r->removes)
         l.max_size = r->max_size;
-        rc = esdb_size_limit_set(db, &(struct esdb_size_limit){p->pattern, l.max_size}, &err);
+    if (r->has_max_age || r->has_max_count || r->removes) {
+        l.policy.max_age_us = new_limit(r, r->has_max_age, r->max_age_us, l.policy.max_age_us);
+        l.policy.max_count = new_limit(r, r->has_max_count, r->max_count, l.policy.max_count);
     }
-    if (rc == 0 && (r->has_max_age || r->has_max_count)) {
-        p->max_age_us = r->has_max_age ? r->max_age_us : other_limit(r, "--max-age", pattern, p->max_age_us);
-        p->max_count = r->has_max_count ? r->max_count : other_limit(r, "--max-count", pattern, p->max_count);
-        rc = esdb_policy_set(db, p, &err);
-    }
-    if (rc == 0 && r->no_archive) /* last, so that no scavenge finds an old limit without its archive */
-        rc = es_archive_policy_withdraw(db, p->pattern, &err);
+    l.has_logs = r->declares_logs || (l.has_logs && !r->removes);
+    return l;
+}
+
+/* A refusal changes nothing. Archiving begins first and ends last, so that no scavenge finds a limit without its archive. */
+static int record(esdb *db, const struct cmd_stream_request *r, const struct pattern_limits *l,
+                  struct esdb_error *err) {
+    const struct esdb_text pattern = l->policy.pattern;
+    const struct esdb_size_limit size = {pattern, l->max_size};
+    const bool sets_policy = r->has_max_age || r->has_max_count;
+    int rc = sets_policy ? es_policy_check(db, &l->policy, err) : 0;
+    if (rc == 0 && r->has_max_size)
+        rc = es_size_limit_check(db, &size, err);
+    if (rc == 0 && r->archive)
+        rc = es_archive_policy_set(db, pattern, r->directory, err);
+    if (rc == 0 && r->removes)
+        rc = esdb_policy_remove(db, pattern, err);
+    if (rc == 0 && r->declares_logs)
+        rc = esdb_policy_declare_logs(db, pattern, err);
+    if (rc == 0 && r->has_max_size)
+        rc = esdb_size_limit_set(db, &size, err);
+    if (rc == 0 && sets_policy)
+        rc = esdb_policy_set(db, &l->policy, err);
+    return rc == 0 && r->no_archive ? es_archive_policy_withdraw(db, pattern, err) : rc;
+}
+
+static int set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct pattern_limits old,
+               const struct stored_limits *all) {
+    struct esdb_error err = {0};
+    old.policy.pattern = fmt_text(pattern);
+    const struct pattern_limits l = changed(r, old);
+    const int rc = record(db, r, &l, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
-    warn_of_broader_limits(r, pattern, p, all);
+    tell_if_dropped(pattern, "--max-age", r->has_max_age || r->removes, old.policy.max_age_us, l.policy.max_age_us);
+    tell_if_dropped(pattern, "--max-count", r->has_max_count || r->removes, old.policy.max_count, l.policy.max_count);
+    if (r->no_archive)
+        warn_of_broader_archiving(l.policy.pattern, all);
     print_new(l);
     return 0;
 }
@@ -200,6 +221,8 @@ static struct pattern_limits take_next_pattern(struct stored_limits *s) {
         next = earlier(next, s->sizes->pattern);
     if (s->archive_count > 0)
         next = earlier(next, s->archives->pattern);
+    if (s->log_count > 0)
+        next = earlier(next, *s->logs);
 
     struct pattern_limits l = {.policy.pattern = next};
     if (s->policy_count > 0 && fmt_text_equal(s->policies->pattern, next)) {
@@ -215,21 +238,29 @@ static struct pattern_limits take_next_pattern(struct stored_limits *s) {
         l.directory = s->archives++->directory;
         s->archive_count--;
     }
+    if (s->log_count > 0 && fmt_text_equal(*s->logs, next)) {
+        l.has_logs = true;
+        s->logs++;
+        s->log_count--;
+    }
     return l;
 }
 
 static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char *pattern, struct stored_limits s) {
-    static const char *const fields[] = {[ARCHIVE_COLUMN] =
-                                             "pattern,max_age_us,max_count,max_size,archive,archive_directory",
-                                         [SIZE_COLUMN] = "pattern,max_age_us,max_count,max_size",
-                                         [AGE_COLUMN] = "pattern,max_age_us,max_count"};
+    static const char *const fields[] = {
+        [LOGS_COLUMN] = "pattern,max_age_us,max_count,max_size,archive,archive_directory,require_snapshot",
+        [ARCHIVE_COLUMN] = "pattern,max_age_us,max_count,max_size,archive,archive_directory",
+        [SIZE_COLUMN] = "pattern,max_age_us,max_count,max_size",
+        [AGE_COLUMN] = "pattern,max_age_us,max_count"};
     const struct stored_limits all = s;
     struct pattern_limits old = {0};
     enum first_column first = s.size_count > 0 ? SIZE_COLUMN : AGE_COLUMN;
     if (s.archive_count > 0)
         first = ARCHIVE_COLUMN;
+    if (s.log_count > 0)
+        first = LOGS_COLUMN;
     cmd_records_begin(fields[first]);
-    while (s.policy_count > 0 || s.size_count > 0 || s.archive_count > 0) {
+    while (s.policy_count > 0 || s.size_count > 0 || s.archive_count > 0 || s.log_count > 0) {
         const struct pattern_limits l = take_next_pattern(&s);
         if (!pattern && r->json)
             print_record(&l);
@@ -241,12 +272,7 @@ static int list_or_set(esdb *db, const struct cmd_stream_request *r, const char 
     return pattern ? set(db, r, pattern, old, &all) : 0;
 }
 
-/* Only a removal needs to know the other patterns, of which there may be one for each stream. */
-static bool needs_others(const struct cmd_stream_request *r) {
-    return r->no_archive || (r->has_max_size && r->max_size == 0) || (r->has_max_age && r->max_age_us == 0) ||
-           (r->has_max_count && r->max_count == 0);
-}
-
+/* Reads no other pattern, of which there may be one for each stream. */
 static int set_alone(esdb *db, const struct cmd_stream_request *r, const char *pattern) {
     const struct esdb_text own = fmt_text(pattern);
     struct esdb_error err = {0};
@@ -255,6 +281,8 @@ static int set_alone(esdb *db, const struct cmd_stream_request *r, const char *p
     int rc = es_policy_read(db, own, &old.policy, &err);
     if (rc == 0)
         rc = es_size_limit_read(db, own, &old.max_size, &err);
+    if (rc == 0)
+        rc = es_log_declaration_read(db, own, &old.has_logs, &err);
     if (rc == 0)
         rc = es_archive_policies_load_one(db, own, &archives, &err);
     for (ES_EACH(es_archive_policy, p, archives.in_force)) {
@@ -272,26 +300,32 @@ int cmd_stream_policy(esdb *db, const struct cmd_stream_request *r, const char *
     int rc = r->update ? es_confirm_before_look(db, &err) : 0;
     if (rc < 0)
         return cmd_report(rc, &err);
-    if (is_valid && !needs_others(r))
+    if (is_valid && !r->no_archive)
         return set_alone(db, r, pattern);
 
     struct esdb_policy *policies = NULL;
     struct esdb_size_limit *sizes = NULL;
     struct es_archive_policies archives = {0};
+    struct es_log_declarations logs = {0};
     size_t policy_count = 0, size_count = 0;
     rc = esdb_policies(db, &policies, &policy_count, &err);
     if (rc == 0)
         rc = esdb_size_limits(db, &sizes, &size_count, &err);
     if (rc == 0)
         rc = es_archive_policies_load(db, &archives, &err);
+    if (rc == 0)
+        rc = es_log_declarations_load(db, &logs, &err);
     const struct stored_limits stored = {.policies = policies,
                                          .sizes = sizes,
                                          .archives = (const void *)archives.in_force.at,
+                                         .logs = logs.all,
+                                         .log_count = logs.count,
                                          .policy_count = policy_count,
                                          .size_count = size_count,
                                          .archive_count = archives.in_force.len / sizeof *stored.archives};
     const int status = rc < 0 ? cmd_report(rc, &err) : list_or_set(db, r, pattern, stored);
     es_archive_policies_release(&archives);
+    es_log_declarations_release(&logs);
     free(sizes);
     free(policies);
     return status;

@@ -133,7 +133,17 @@ struct esdb_policy {
     struct esdb_text pattern;
     uint64_t max_age_us, max_count;
 };
+
+/* ESDB_EUSAGE: both limits are 0, which would not exempt the streams, because a broader policy applies to them. */
 ESDB_API int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *err);
+
+/* Records that those of the matching streams which never had a snapshot are logs. Policies and size limits then remove their
+ * events even if similar streams have snapshots. */
+ESDB_API int esdb_policy_declare_logs(esdb *db, struct esdb_text pattern, struct esdb_error *err);
+
+/* Drops the policy, the size limit and the declaration of logs that were set for exactly this pattern, so that those of broader
+ * patterns apply. An archive policy stays. ESDB_ENOTFOUND: the pattern has none of the three. */
+ESDB_API int esdb_policy_remove(esdb *db, struct esdb_text pattern, struct esdb_error *err);
 
 /* Returns all policies in byte order of their patterns. Free *out, a single allocation, with free(). */
 ESDB_API int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, struct esdb_error *err);
@@ -141,7 +151,8 @@ ESDB_API int esdb_policies(esdb *db, struct esdb_policy **out, size_t *count, st
 /* A limit for the disk space of the log and its indexes: the sum of log_size, index_size and table_size of esdb_stat(),
  * without the indexes of archives. While the store takes more than max_size bytes, esdb-scavenge removes the oldest
  * events of the streams that match the pattern; esdb_plan_make() does not. 0: no limit. A size limit applies in addition to
- * any policy, and neither replaces the other. ESDB_EUSAGE: the pattern is that of system streams other than links. */
+ * any policy, and neither replaces the other. ESDB_EUSAGE: the pattern is that of system streams other than links, or
+ * the limit is 0 and that of a broader pattern would still apply. */
 struct esdb_size_limit {
     struct esdb_text pattern;
     uint64_t max_size;

@@ -112,10 +112,6 @@ int es_needs_warn_of_holder(esdb *db, const esdb_plan *candidates, uint64_t posi
 
 /* ---- plan_hints.c ---- */
 
-/* A policy or a size limit takes a stream that never had a snapshot for a log, and removes its events. If other streams under it
- * have snapshots, that one may merely have been too quiet for esdb-fold --save-snapshot=N. This names such streams. */
-void es_hint_at_unsaved_streams(esdb *db, const esdb_plan *p, bool is_dry_run);
-
 /* Counts the events that an applied plan has hidden. If a compaction is to follow, only those in the active segment count. */
 uint64_t es_plan_count_hidden(esdb *db, const esdb_plan *p, bool will_compact);
 

@@ -20,6 +20,27 @@ void es_policies_release(struct es_policies *p);
 /* Reads the policy that was set for exactly this pattern. Its limits are 0 if there is none. */
 int es_policy_read(esdb *db, struct esdb_text pattern, struct esdb_policy *out, struct esdb_error *err);
 
+/* The checks of esdb_policy_set(), for a caller that changes several things and must be refused before the first. */
+int es_policy_check(esdb *db, const struct esdb_policy *p, struct esdb_error *err);
+
+/* A limit of 0 looks like an exemption, but is none. Returns ESDB_EUSAGE if `other`, the pattern of such a limit, covers `pattern`. */
+int es_refuse_zero_under(struct esdb_text other, struct esdb_text pattern, const char *kind, const char *remedy,
+                         struct esdb_error *err);
+
+/* The patterns of esdb_policy_declare_logs(). All zero: none. */
+struct es_log_declarations {
+    struct esdb_text *all; /* in byte order; owned */
+    size_t count;
+    struct es_pattern_list patterns;
+};
+
+/* The caller releases *out in any case. */
+int es_log_declarations_load(esdb *db, struct es_log_declarations *out, struct esdb_error *err);
+void es_log_declarations_release(struct es_log_declarations *d);
+
+/* Reads the declaration for exactly this pattern. */
+int es_log_declaration_read(esdb *db, struct esdb_text pattern, bool *is_declared, struct esdb_error *err);
+
 /* Returns the policy that applies to a stream; NULL: none. */
 const struct esdb_policy *es_policy_of(const struct es_policies *p, struct esdb_text stream);
 

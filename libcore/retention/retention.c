@@ -24,6 +24,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/retention/index_space.h"
+#include "libcore/retention/log_streams.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/plan_on_node.h"
 #include "libcore/retention/policy.h"
@@ -56,6 +57,7 @@ struct maker {
     struct esdb_plan *plan;
     struct es_holds holds;
     struct es_policies policies;
+    struct es_log_streams logs;
     struct es_time_cache times;
     struct esdb_size_limit *limits; /* owned */
     size_t limit_count;
@@ -123,11 +125,15 @@ static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
     return false;
 }
 
-/* Returns whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
-static bool may_be_log(const struct maker *m, struct esdb_text stream) {
+/* Finds out whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
+static int may_be_log(struct maker *m, struct esdb_text stream, bool *is_log, struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(&m->policies, stream);
-    const bool is_allowed = (p && m->policies.for_logs.at[p - m->policies.all]) || has_size_limit(m, stream);
-    return is_allowed && !m->r->require_snapshot;
+    const bool is_limited = has_size_limit(m, stream);
+    *is_log = false;
+    if (m->r->require_snapshot || !(p || is_limited))
+        return 0;
+    const bool may_presume = is_limited || m->policies.for_logs.at[p - m->policies.all];
+    return es_log_streams_include(&m->logs, stream, may_presume, is_log, err);
 }
 
 /* Lets a cut end before a version. If that is not after its start, it is empty. */
@@ -156,8 +162,11 @@ static int hold_for(struct maker *m, unsigned kinds, struct esdb_cut *cut, struc
 
 /* Keeps events that no snapshot covers, so that no state is lost. */
 static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    const unsigned kinds = ES_NEED_NEWER_SNAPSHOT | (may_be_log(m, cut->stream_id) ? 0 : ES_NEED_FIRST_SNAPSHOT);
-    return m->r->without_snapshot ? 0 : hold_for(m, kinds, cut, err);
+    bool is_log;
+    if (m->r->without_snapshot)
+        return 0;
+    const int rc = may_be_log(m, cut->stream_id, &is_log, err);
+    return rc == 0 ? hold_for(m, ES_NEED_NEWER_SNAPSHOT | (is_log ? 0 : ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
 }
 
 /* Lowers cut->before to what snapshots and subscriptions allow. */
@@ -201,6 +210,7 @@ void es_plan_complete(struct esdb_plan *p) {
 
 /* Loads what decides besides the rules: policies, size limits, and what subscriptions hold. */
 static int load(struct maker *m, struct esdb_error *err) {
+    m->logs = (struct es_log_streams){.db = m->db, .with_size_limits = m->plan->by_size};
     int rc = m->by_policy ? es_policies_load(m->db, &m->policies, err) : 0;
     if (rc == 0 && m->plan->by_size)
         rc = esdb_size_limits(m->db, &m->limits, &m->limit_count, err);
@@ -210,6 +220,7 @@ static int load(struct maker *m, struct esdb_error *err) {
 static void release(struct maker *m) {
     es_holds_release(&m->holds);
     es_policies_release(&m->policies);
+    es_log_streams_release(&m->logs);
     es_time_cache_release(&m->times);
     free(m->limits);
 }

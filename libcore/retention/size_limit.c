@@ -21,6 +21,7 @@
 #include "libcore/index/time_search.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/policy.h"
 #include "libcore/retention/size_records.h"
 #include "libcore/subscription/system_events.h"
 
@@ -29,10 +30,10 @@
 
 /* ---- the records ---- */
 
-int esdb_size_limit_set(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err) {
+int es_size_limit_check(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err) {
     const struct esdb_text pattern = limit->pattern;
-    char name[FMT_NAME_ROOM];
-    struct es_buffer data = {0};
+    struct esdb_size_limit *others = NULL;
+    size_t count = 0;
     if (pattern.len == 0 || pattern.len > FMT_STREAM_ID_MAX)
         return es_fail(err, ESDB_EINVALID, "a pattern must have 1 to %u bytes", FMT_STREAM_ID_MAX);
     if (!es_is_data_stream(pattern))
@@ -40,10 +41,25 @@ int esdb_size_limit_set(esdb *db, const struct esdb_size_limit *limit, struct es
                        pattern.at);
     if (limit->max_size > INT64_MAX)
         return es_fail(err, ESDB_EUSAGE, "a size limit must be less than 8 EiB");
+    int rc = limit->max_size == 0 ? esdb_size_limits(db, &others, &count, err) : 0;
+    for (size_t i = 0; rc == 0 && i < count; i++)
+        rc = es_refuse_zero_under(others[i].pattern, pattern, "size limit", "give that limit a narrower pattern", err);
+    free(others);
+    return rc;
+}
+
+int es_size_limit_record(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err) {
+    char name[FMT_NAME_ROOM];
+    struct es_buffer data = {0};
     es_put_object(&data, NULL);
     es_put_number(&data, MAX_SIZE, limit->max_size);
-    return es_append_record(db, fmt_name_join(name, FMT_POLICY_PREFIX, pattern), FMT_TEXT(TYPE), &data,
+    return es_append_record(db, fmt_name_join(name, FMT_POLICY_PREFIX, limit->pattern), FMT_TEXT(TYPE), &data,
                             ESDB_USE_RESERVE, err);
+}
+
+int esdb_size_limit_set(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err) {
+    const int rc = es_size_limit_check(db, limit, err);
+    return rc == 0 ? es_size_limit_record(db, limit, err) : rc;
 }
 
 /* Reads the newest limit of a pattern before a position; 0: there is none. */

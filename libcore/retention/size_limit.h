@@ -4,6 +4,10 @@
 
 #include "libcore/esdb.h"
 
+/* The two steps of esdb_size_limit_set(). */
+int es_size_limit_check(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err);
+int es_size_limit_record(esdb *db, const struct esdb_size_limit *limit, struct esdb_error *err);
+
 /* Reads the limit that was set for exactly this pattern; 0: there is none. */
 int es_size_limit_read(esdb *db, struct esdb_text pattern, uint64_t *max_size, struct esdb_error *err);
 

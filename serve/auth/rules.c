@@ -315,7 +315,8 @@ static const char *shift(struct http_request *r) {
 
 static unsigned conditions_of(const struct http_request *r, const char *const words[3]) {
     bool has_policy = words[2] || sv_parameter(r, "max-age") || sv_parameter(r, "max-count") ||
-                      sv_parameter(r, "max-size") || sv_parameter(r, "link");
+                      sv_parameter(r, "max-size") || sv_parameter(r, "remove") ||
+                      sv_parameter(r, "no-require-snapshot") || sv_parameter(r, "link");
     bool erases = sv_parameter(r, "erase") || sv_parameter(r, "erase-selected");
 
     return (sv_parameter(r, "name") ? WITH_NAME : 0) | (erases ? WITH_ERASE : 0) |

@@ -337,22 +337,6 @@ purge() {
     assert_regex "$stderr" 'warning: the restored store: projection total cannot go on'
 }
 
-@test "a person is told when a policy takes a quiet stream for a log" {
-    esdb-stream set --max-count 1 'item-*'
-    esdb-stream set --max-count 1 'log-*'
-    put item-busy 1 10
-    put item-quiet 1 3
-    put log-1 1 3
-    esdb-fold --per-stream --save-snapshot=5 'item-*'
-    assert_empty_stderr esdb-scavenge --dry-run
-    at_terminal 'esdb-scavenge --dry-run --require-snapshot'
-    refute_output --partial hint
-    at_terminal 'esdb-scavenge --dry-run'
-    assert_output --partial 'hint: item-quiet: events would be removed without a snapshot'
-    at_terminal esdb-scavenge
-    assert_output --partial 'hint: item-quiet: events were removed without a snapshot'
-}
-
 @test "a scavenge says that it keeps events for the older snapshot of an aggregate" {
     put a 1 3
     aggregate a

@@ -337,7 +337,7 @@ system() {
     assert_equal "$(versions a1)" '8 9 '
     assert_equal "$(versions a2)" '5 6 7 8 9 '
     assert_equal "$(versions b1)" '9 '
-    esdb-stream set --max-count 0 'a*'
+    esdb-stream set --remove 'a*'
     esdb-stream set --max-age 1d --max-count 4 a2
     scavenge
     assert_equal "$(versions a1)" '9 '
@@ -365,7 +365,8 @@ system() {
     run script -qec "esdb-stream set --max-age 36h --max-count 3 '*'; esdb-scavenge --dry-run" /dev/null
     assert_output --partial '*: keeps the newest 3 events that are at most 36h old'
     assert_output --regexp '       14  +[0-9]+  in total'
-    run script -qec "esdb-stream set --max-count 0 a; esdb-stream set --max-age 1h --max-count 1 b" /dev/null
+    esdb-stream set --max-count 5 a
+    run script -qec "esdb-stream set --remove a; esdb-stream set --max-age 1h --max-count 1 b" /dev/null
     assert_output --partial 'a: no limit of its own'
     assert_output --partial 'b: keeps the newest event if it is at most 1h old'
 }
@@ -670,12 +671,14 @@ PYTHON
     assert_output --partial 'warning: the sizes of the events are shown as 0'
 }
 
-@test "a limit of 0 warns if a broader one still applies, and a distant one exempts the stream" {
+@test "a limit of 0 is refused if a broader one still applies, and a distant one exempts the stream" {
     events 3 kept | esdb-append -q
     esdb-stream set --max-count 1 --max-size 1G 'k*'
-    run_split esdb-stream set --max-count 0 --max-size 0 kept
-    assert_success
-    assert_regex "$stderr" 'the policy of k\* still applies.*the size limit of k\* still applies'
+    run -2 esdb-stream set --max-count 0 --max-size 2G --archive kept
+    assert_output --partial 'would not exempt it from the policy of k*'
+    run -2 esdb-stream set --max-count 5 --max-size 0 kept
+    assert_output --partial 'would not exempt it from the size limit of k*'
+    assert_equal "$(esdb-stream set | jq -r .pattern)" 'k*'
     assert_empty_stdout esdb-stream set --max-count 0 --max-size 0 other
     assert_empty_stdout esdb-stream set --max-age 36500d kept
     esdb-scavenge -q
