@@ -50,9 +50,12 @@ const struct es_option es_stream_delete_options[] = {
 };
 
 const struct es_option es_stream_loss_options[] = {
-    {0, "no-require-snapshot", NULL, "accept that saved states lose their events, or with --hard are lost",
-     .flags = ES_REMOTE, .rest_help = "accept that saved states lose their events, or are lost",
-     .actions = "delete and truncate"},
+    {0, "no-require-snapshot", NULL,
+     "accept that saved states lose their events, or are lost; set: streams without snapshots are logs",
+     .flags = ES_REMOTE,
+     .rest_help =
+         "accept that saved states lose their events, or are lost; in a policy: streams without snapshots are logs",
+     .actions = "delete, truncate and set"},
     {0},
 };
 
@@ -75,9 +78,6 @@ const struct es_option es_stream_set_options[] = {
      .actions = "set"},
     {0, "no-archive", NULL, "take back --archive for this PATTERN, or stop archiving where the last scavenge did",
      .actions = "set"},
-    {0, "no-require-snapshot", NULL,
-     "streams without snapshots are logs, which expire even if similar streams have some", .flags = ES_REMOTE,
-     .actions = "set"},
     {0, "remove", NULL, "drop the limits of this PATTERN, and its --no-require-snapshot", .flags = ES_REMOTE,
      .rest_help = "drop the limits of this pattern, and its no-require-snapshot", .actions = "set"},
     {0, "update", NULL, "keep the limit that is not given, instead of dropping it", .flags = ES_REMOTE,
@@ -99,7 +99,7 @@ const struct es_option_group es_stream_groups[] = {{"Options for list", es_strea
                                                    {"Options for version", es_stream_version_options},
                                                    {"Options for delete", es_stream_delete_options},
                                                    {"Options for truncate", es_stream_truncate_options},
-                                                   {"Options for delete and truncate", es_stream_loss_options},
+                                                   {"Options for delete, truncate and set", es_stream_loss_options},
                                                    {"Options for set", es_stream_set_options},
                                                    {"Options for hash", hash_options},
                                                    ES_GROUP_FRESH,

@@ -188,7 +188,7 @@ const struct http_route sv_tool_routes[] = {
     {"GET", "/policies", "listPolicies", "List retention policies", "esdb-stream set", sv_run_tool,
      .parameters = {HTTP_TABLE, FRESH}, .gives = HTTP_LINES},
     {"PUT", "/policies/{pattern}", "setPolicy", "Set the retention policy of streams", "esdb-stream set", sv_run_tool,
-     .parameters = {HTTP_ALL(es_stream_set_options)}},
+     .parameters = {HTTP_ALL(es_stream_set_options), HTTP_ALL(es_stream_loss_options)}},
 
     {"GET", "/state/{stream}", "foldStream", "Fold a stream into its state", "esdb-fold --literal", fold,
      .parameters = {FOLDING, READING}, .exposes = HTTP_SEEN, .headers = "If-Match", .gives = HTTP_JSON},
