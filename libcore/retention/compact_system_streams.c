@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "format/checksum.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "libcore/append/remote.h"
@@ -191,6 +192,21 @@ static int spare_highest(struct es_superseded *s, esdb *db, struct esdb_text str
     return rc == ESDB_END && w.begun && !w.has_latest ? 0 : rc;
 }
 
+/* Lists the snapshots of whose removal es_superseded_warn_of_loss() may have to tell. 0 or -ENOMEM. */
+static int list_corrected(const struct es_snapshot_kinds *k, struct es_buffer *out) {
+    if (!es_snapshot_kinds_lack_events(k))
+        return 0;
+    for (ES_EACH(es_snapshot_kind, kind, k->list)) {
+        if (kind->correction.end > 0) {
+            es_buffer_add(out, &kind->latest, sizeof kind->latest);
+            es_buffer_add(out, &kind->fitting, sizeof kind->fitting);
+        } else if (kind->overwritten.end > 0) {
+            es_buffer_add(out, &kind->overwritten, sizeof kind->overwritten);
+        }
+    }
+    return es_buffer_check(out);
+}
+
 /* Lowers *before, which the policy has set, to the first snapshot that is spared. */
 static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                            uint64_t *before, struct esdb_error *err) {
@@ -201,7 +217,7 @@ static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text s
     int rc = spare_highest(s, db, stream, end_position, err);
     if (rc == 0)
         rc = es_snapshot_kinds_load(&s->kinds, stream, err);
-    if (rc == 0 && es_snapshots_spare(&s->kinds, &s->spared) < 0)
+    if (rc == 0 && (es_snapshots_spare(&s->kinds, &s->spared) < 0 || list_corrected(&s->kinds, &s->corrected) < 0))
         rc = es_fail(err, -ENOMEM, "snapshots");
     if (rc != 0) {
         *before = 0;
@@ -213,11 +229,15 @@ static int spare_snapshots(struct es_superseded *s, esdb *db, struct esdb_text s
     return 0;
 }
 
-static bool is_spared(const struct es_superseded *s, uint64_t record) {
-    for (ES_EACH(es_snapshot_place, spared, s->spared))
-        if (spared->record == record)
+static bool has_record(const struct es_buffer *places, uint64_t record) {
+    for (ES_EACH(es_snapshot_place, place, *places))
+        if (place->record == record)
             return true;
     return false;
+}
+
+static bool is_spared(const struct es_superseded *s, uint64_t record) {
+    return has_record(&s->spared, record);
 }
 
 /* A deletion of snapshots stays, because a segment that was not compacted may still have them. */
@@ -252,9 +272,10 @@ static void warn_of_other_states(const struct es_superseded *s, struct esdb_text
 }
 
 /* A fold does not continue by itself from the state that a program has saved in place of its own. */
-void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e) {
+void es_superseded_warn_of_loss(struct es_superseded *s, const struct fmt_event *e) {
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX);
-    if (e->version >= s->emptied_before || !es_snapshot_kinds_lack_events(&s->kinds))
+    if (e->version >= s->emptied_before || !has_record(&s->corrected, e->version) ||
+        es_snapshot_kinds_load(&s->kinds, stream, NULL) != 0)
         return;
     for (ES_EACH(es_snapshot_kind, kind, s->kinds.list)) {
         if (is_corrected(kind, e->version))
@@ -336,29 +357,91 @@ static int find(struct es_superseded *s, esdb *db, struct esdb_text stream, uint
     return rc < 0 ? rc : pass_gap(db, stream, before, err);
 }
 
+/* ---- cached results ---- */
+
+struct result {
+    uint64_t before, emptied_before;
+    bool empties_last;
+    size_t data_at; /* in result_data, where the next three follow each other */
+    size_t name_len, spared_len, corrected_len;
+};
+
+/* 0, -ENOMEM, or ESDB_END: the stream has no cached result. */
+static int recall(struct es_superseded *s, struct esdb_text stream, uint32_t hash) {
+    for (uint32_t at = hash, n; es_hash_index_next(&s->results_by_name, hash, &at, &n);) {
+        const struct result *r = (const struct result *)(const void *)s->results.at + n;
+        const char *data = s->result_data.chars + r->data_at;
+        if (!fmt_text_equal((struct esdb_text){data, r->name_len}, stream))
+            continue;
+        s->before = r->before;
+        s->emptied_before = r->emptied_before;
+        s->empties_last = r->empties_last;
+        const int rc = es_buffer_add(&s->spared, data + r->name_len, r->spared_len);
+        return rc < 0 ? rc : es_buffer_add(&s->corrected, data + r->name_len + r->spared_len, r->corrected_len);
+    }
+    return ESDB_END;
+}
+
+/* 0 or -ENOMEM. */
+static int remember(struct es_superseded *s, struct esdb_text stream, uint32_t hash) {
+    const struct result r = {s->before,  s->emptied_before, s->empties_last, s->result_data.len,
+                             stream.len, s->spared.len,     s->corrected.len};
+    es_buffer_add_text(&s->result_data, stream);
+    es_buffer_add_text(&s->result_data, es_buffer_text(&s->spared));
+    es_buffer_add_text(&s->result_data, es_buffer_text(&s->corrected));
+    if (s->result_data.failed || es_hash_index_reserve(&s->results_by_name) < 0 ||
+        es_buffer_add(&s->results, &r, sizeof r) < 0)
+        return -ENOMEM;
+    es_hash_index_add(&s->results_by_name, hash, (uint32_t)(s->results.len / sizeof r - 1));
+    return 0;
+}
+
+static int find_unless_damaged(struct es_superseded *s, esdb *db, struct esdb_text stream, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = find(s, db, stream, s->end_position, &s->before, &why);
+    if (rc != ESDB_ECORRUPT)
+        return es_pass_on(err, rc, &why);
+    s->before = s->emptied_before = 0; /* remove nothing in case of doubt */
+    return 0;
+}
+
+static int recall_or_find(struct es_superseded *s, esdb *db, struct esdb_text stream, struct esdb_error *err) {
+    const struct fmt_system_stream *row = fmt_system_stream_of(stream);
+    if (!row || !fmt_is_kept_by_policy(row))
+        return find_unless_damaged(s, db, stream, err);
+    const uint32_t hash = (uint32_t)fmt_checksum(stream.at, stream.len);
+    int rc = recall(s, stream, hash);
+    if (rc == ESDB_END) {
+        rc = find_unless_damaged(s, db, stream, err);
+        if (rc < 0)
+            return rc;
+        rc = remember(s, stream, hash);
+    }
+    return rc < 0 ? es_fail(err, rc, "%s", db->path) : 0;
+}
+
 int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text stream, uint64_t end_position,
                          uint64_t *before, struct esdb_error *err) {
-    struct esdb_error why = {0};
+    if (end_position != s->end_position) {
+        s->end_position = end_position;
+        s->len = s->results.len = s->result_data.len = 0;
+        es_hash_index_clear(&s->results_by_name);
+    }
     *before = s->before;
     if (fmt_text_equal((struct esdb_text){s->name, s->len}, stream))
         return 0;
-    *before = 0;
     s->empties_last = false;
-    s->emptied_before = s->spared.len = 0;
-    int rc = find(s, db, stream, end_position, before, &why);
-    if (rc == ESDB_ECORRUPT) { /* remove nothing in case of doubt */
-        *before = s->emptied_before = 0;
-        rc = 0;
-    }
-    es_pass_on(err, rc, &why);
-    s->len = 0;
+    s->before = s->emptied_before = s->len = s->spared.len = s->corrected.len = 0;
+    const int rc = recall_or_find(s, db, stream, err);
+    *before = rc < 0 ? 0 : s->before;
     if (rc < 0 || stream.len > sizeof s->name)
         return rc;
     memcpy(s->name, stream.at, stream.len);
     s->len = stream.len;
-    s->before = *before;
     return 0;
 }
+
+/* ---- counting ---- */
 
 int es_view_count_before(struct es_view *v, struct esdb_text stream, uint64_t before, uint64_t *count,
                          uint64_t *first_version, struct esdb_error *err) {
@@ -410,6 +493,10 @@ void es_superseded_release(struct es_superseded *s) {
     es_policies_release(&s->policies);
     es_time_cache_release(&s->times);
     es_buffer_release(&s->spared);
+    es_buffer_release(&s->corrected);
+    es_buffer_release(&s->results);
+    es_buffer_release(&s->result_data);
+    es_hash_index_release(&s->results_by_name);
     es_snapshot_kinds_release(&s->kinds);
     *s = (struct es_superseded){0};
 }

@@ -5,13 +5,15 @@
 #ifndef ES_RETENTION_COMPACT_SYSTEM_STREAMS_H
 #define ES_RETENTION_COMPACT_SYSTEM_STREAMS_H
 
+#include "libcore/base/hash_index.h"
 #include "libcore/files/handle.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/retention/policy.h"
 #include "libcore/snapshot/kinds.h"
 
-/* Zero-initialized. Caches the result for the last stream. */
+/* Zero-initialized. Has the result for the last stream. Finding that of a stream with a policy can take all its records, and the events
+ * of many streams alternate in a segment, so such results are also cached as long as end_position stays the same. */
 struct es_superseded {
     bool restated;               /* treat subscriptions as es_subs_restate would leave them: set by the caller */
     struct es_policies policies; /* `all` is NULL until they are loaded */
@@ -26,7 +28,12 @@ struct es_superseded {
     /* Of a stream of snapshots. Its versions have no gaps, so those that follow a spared one are emptied instead of removed. */
     uint64_t emptied_before;
     struct es_buffer spared;        /* struct es_snapshot_place */
-    struct es_snapshot_kinds kinds; /* what that was derived from */
+    struct es_buffer corrected;     /* likewise: those that may have been corrected */
+    struct es_snapshot_kinds kinds; /* room for finding these */
+
+    uint64_t end_position; /* of all results */
+    struct es_buffer results, result_data;
+    struct es_hash_index results_by_name;
 };
 
 /* Versions of a stream below *before are obsolete, considering events before end_position. 0: none are, or the newest
@@ -38,7 +45,7 @@ int es_superseded_before(struct es_superseded *s, esdb *db, struct esdb_text str
 bool es_superseded_empties(const struct es_superseded *s, const struct fmt_event *e);
 
 /* Warns if an obsolete event of the last stream is the only snapshot from which a fold can continue. */
-void es_superseded_warn_of_loss(const struct es_superseded *s, const struct fmt_event *e);
+void es_superseded_warn_of_loss(struct es_superseded *s, const struct fmt_event *e);
 
 /* Returns the nth name prefix of such streams; false: there is none. */
 bool es_superseded_prefix(size_t nth, struct esdb_text *out);
