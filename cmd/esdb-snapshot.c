@@ -20,6 +20,7 @@ static const struct cmd_tool tool = {
                 "list [options] STREAM\n"
                 "exists [--at VERSION] STREAM\n"
                 "delete [--at VERSION] STREAM\n"
+                "delete --kind KIND PATTERN\n"
                 "prune --keep N STREAM",
     .summary = "save and load states of streams",
     .main_options = "version metadata raw at upto json keep store",
@@ -41,6 +42,8 @@ static const struct cmd_tool tool = {
         "The maximum size is 64 MiB, and 16 MiB as stored (compressed if that helps).\n"
         "load prints the state of the highest version: JSON on one line, other bytes unchanged; exit 4 if none.\n"
         "list prints JSON objects, one per line, or a table on a terminal, highest version first.\n"
+        "Each kind of snapshot holds its events back until it saves again or is deleted. KIND is the field fold of\n"
+        "the metadata, aggregate for loaded aggregates, or program for all others.\n"
         "Snapshots and their deletions are events in $snapshot:STREAM, so deleted snapshots can still be read as\n"
         "of an earlier position. Deleting a stream also deletes its snapshots.",
     .groups = es_snapshot_groups,
@@ -86,6 +89,7 @@ static void check(const struct cmd_snapshot_request *r, const struct cmd_args *a
     if (cmd_has("keep") && r->keep == 0)
         cmd_usage_error("--keep: must be at least 1 (use delete to remove all)");
     cmd_refuse_both("at", "upto");
+    cmd_refuse_both("at", "kind");
 }
 
 static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
@@ -96,6 +100,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
     r->upto = cmd_number("upto", 0);
     r->keep = cmd_number("keep", 0);
     r->history = cmd_text("history");
+    r->kind = cmd_text("kind");
     r->raw = cmd_has("raw");
     r->json = cmd_records_wanted();
     r->quiet = cmd_has("quiet");

@@ -16,6 +16,13 @@ size_t fmt_snapshot_encode(const struct fmt_snapshot *s, char *out) {
     if (s->deletes) {
         at = fmt_digits_print(at, ",\"first\":", s->first);
         at = fmt_digits_print(at, ",\"last\":", s->last);
+        if (s->is_discarded) {
+            at = fmt_digits_print(at, ",\"version\":", s->version);
+            at = fmt_digits_print(at, ",\"from\":", s->from);
+            at = fmt_digits_print(at, ",\"saved_us\":", s->saved_us);
+        }
+        if (s->deletes_kind || s->is_discarded)
+            at = mempcpy(put(at, s->is_discarded ? ",\"discarded\":" : ",\"kind\":"), s->metadata.at, s->metadata.len);
     } else {
         at = fmt_digits_print(at, ",\"version\":", s->version);
         if (s->from > 0)
@@ -64,6 +71,26 @@ static bool decode_saved(const struct fmt_event *e, struct fmt_snapshot *s) {
            (s->zstd || s->size == e->data.len);
 }
 
+static bool get_object(struct esdb_text object, const char *key, struct esdb_text *out) {
+    const struct esdb_text value = fmt_json_get(object, key);
+    if (value.len == 0 || *value.at != '{')
+        return false;
+    *out = value;
+    return true;
+}
+
+static bool decode_deleted(const struct fmt_event *e, struct fmt_snapshot *s) {
+    if (!get_number(e->metadata, "first", &s->first) || !get_number(e->metadata, "last", &s->last))
+        return false;
+    if (s->first <= s->last)
+        return true;
+    s->deletes_kind = get_object(e->metadata, "kind", &s->metadata);
+    s->is_discarded = !s->deletes_kind && get_object(e->metadata, "discarded", &s->metadata);
+    return !s->is_discarded ||
+           (get_number(e->metadata, "version", &s->version) && get_number(e->metadata, "from", &s->from) &&
+            get_number(e->metadata, "saved_us", &s->saved_us));
+}
+
 bool fmt_snapshot_decode(const struct fmt_event *e, struct fmt_snapshot *out) {
     struct fmt_snapshot s = {0};
     struct esdb_text latest;
@@ -73,8 +100,7 @@ bool fmt_snapshot_decode(const struct fmt_event *e, struct fmt_snapshot *out) {
     if (!s.has_latest && !fmt_text_is(latest, "null"))
         return false;
     s.deletes = fmt_text_is(e->event_type, FMT_SNAPSHOT_DELETED);
-    if (s.deletes ? !get_number(e->metadata, "first", &s.first) || !get_number(e->metadata, "last", &s.last)
-                  : !fmt_text_is(e->event_type, FMT_SNAPSHOT_SAVED) || !decode_saved(e, &s))
+    if (s.deletes ? !decode_deleted(e, &s) : !fmt_text_is(e->event_type, FMT_SNAPSHOT_SAVED) || !decode_saved(e, &s))
         return false;
     *out = s;
     return true;

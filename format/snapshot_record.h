@@ -6,6 +6,7 @@
  *   $snapshot-saved     the state {"latest":41,"version":41,"size":1234,"state":"json","compression":"none","metadata":{}}
  *                                 and "from":30 if the first 30 events had been deleted with the stream
  *   $snapshot-deleted   none      {"latest":30,"first":31,"last":41}          latest: null if none is left
+ *                                 or an empty range, and "kind" or "discarded" with the metadata that identify a kind of snapshot
  *
  * `latest` is the highest version that has a snapshot after this event, so readers usually need only the newest event. */
 #ifndef FMT_SNAPSHOT_RECORD_H
@@ -28,6 +29,11 @@ struct fmt_snapshot {
     bool zstd;            /* compressed as a single zstd frame */
     /* user metadata, a JSON object; at == NULL: none. Refers to the event or the caller's string */
     struct esdb_text metadata;
+
+    /* A deletion of an empty range may be about the kind that `metadata` identifies. */
+    bool deletes_kind; /* its earlier snapshots are deleted */
+    bool is_discarded; /* an erasure has discarded its latest snapshot, which had `version` and `from` */
+    uint64_t saved_us; /* when that one was saved */
 
     /* Saved for the stream of a link. */
     struct esdb_text sources; /* a JSON array of selectors, borrowed like `metadata`; at == NULL: any stream */

@@ -12,7 +12,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/base/wait.h"
 #include "libcore/index/time_search.h"
-#include "libcore/retention/needs.h"
+#include "libcore/retention/needed_archives.h"
 
 /* One run over all locations. */
 struct run {
@@ -21,6 +21,7 @@ struct run {
     uint64_t before_us;
     int status;
     bool has_found; /* archives of the streams, of any age */
+    bool has_kept;  /* old archives, for a saved state */
 };
 
 static void report_unread(void *status, const char *key, const struct esdb_error *why) {
@@ -29,18 +30,6 @@ static void report_unread(void *status, const char *key, const struct esdb_error
         cmd_message("that archive is kept, because its age is unknown; to delete it, give its key instead of --before "
                     "and the streams: %s",
                     ES_SHELL_OPERAND(key));
-}
-
-static void warn_of_needs(esdb *db, const struct es_expiry *x, bool is_dry_run) {
-    struct es_needs needs = {.db = db};
-    for (ES_EACH(es_old_archive, old, x->old)) {
-        const struct es_archive_entry *e = old->entry;
-        const struct es_loss loss = {
-            .kind = ES_LOSS_EXPIRY, .stream = ES_ARCHIVE_STREAM(e), .from = e->from, .before = e->to + 1};
-        es_needs_note(&needs, &loss);
-    }
-    es_needs_warn(&needs, is_dry_run);
-    es_needs_release(&needs);
 }
 
 static void warn_of_other_history(const struct es_expiry *x, const char *where, bool is_dry_run) {
@@ -65,7 +54,7 @@ static int expire(struct run *run, struct es_expiry *x, struct esdb_error *err) 
     const struct cmd_archive_request *r = run->r;
     int rc = es_expiry_plan(x, &r->q, err);
     if (rc == 0)
-        warn_of_needs(run->db, x, r->dry_run);
+        rc = es_expiry_keep_needed(x, r->gives_up_states, r->dry_run, &run->has_kept, err);
     if (rc == 0 && !r->dry_run) /* --strict must refuse a doubtful time or pattern before anything is deleted */
         rc = es_audience_check(es_audience(), err);
     if (rc == 0 && !r->dry_run)
@@ -237,5 +226,5 @@ int cmd_archive_delete_old(esdb *db, const struct cmd_archive_request *r) {
             tell_of_own_folder(&run);
     }
     esdb_archive_close(all);
-    return run.status;
+    return run.status == 0 && run.has_kept ? ES_EXIT_INCOMPLETE : run.status;
 }

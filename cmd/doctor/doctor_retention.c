@@ -1,7 +1,9 @@
 /* doctor_retention.c: whether the retention policies are applied, and what holds expired events back. */
 #include "cmd/doctor/doctor.h"
+#include "libcore/base/each.h"
 #include "libcore/ops/overdue_events.h"
 #include "libcore/ops/unarchived_limits.h"
+#include "libcore/retention/holders.h"
 #include "libcore/retention/log_streams.h"
 
 /* Holding events back is what snapshots and subscriptions are meant to do, so this is only a note. */
@@ -10,7 +12,7 @@ static void report_held(struct doctor *d, const esdb_plan *plan, enum esdb_held 
     size_t count, streams = 0;
     const struct esdb_cut *cuts = esdb_plan_cuts(plan, &count);
     for (size_t i = 0; i < count; i++) {
-        if (cuts[i].held != reason)
+        if (cuts[i].held != reason || (reason == ESDB_HELD_BY_SNAPSHOT && cuts[i].holder.len > 0))
             continue;
         streams++;
         if (!largest || cuts[i].wanted - cuts[i].before > largest->wanted - largest->before)
@@ -45,6 +47,32 @@ static void report_unsaved(struct doctor *d, const esdb_plan *plan) {
     f.command =
         cmd_doctor_text("esdb-stream set -S %s --no-require-snapshot %s", d->store, cmd_doctor_operand(u.pattern));
     cmd_doctor_report(d, f);
+}
+
+/* Releases the holders. `what` is kept. */
+static void report_holders(struct doctor *d, struct es_holders *holders, const char *what) {
+    for (ES_EACH(es_holder, h, holders->list)) {
+        struct es_holder_words words;
+        es_holder_describe(d->db, h, d->store, &words);
+        cmd_doctor_report(
+            d, (struct doctor_finding){
+                   DOCTOR_NOTE, cmd_doctor_text("%s: %s are kept for %s", words.streams, what, words.who),
+                   .advice = h->is_projection ? "Let it run." : "Let it save a newer snapshot.",
+                   .loss = "If it is no longer used, give up its saved state:", .last_resort = words.command});
+    }
+    es_holders_release(holders);
+}
+
+static void report_saved_states(struct doctor *d, const esdb_plan *plan) {
+    struct es_holders of_events = {0}, of_snapshots = {0};
+    struct esdb_error err = {0};
+    int rc = es_holders_add_plan(&of_events, plan, &err);
+    if (rc == 0)
+        rc = es_holders_add_left_behind(&of_snapshots, d->db, &err);
+    report_holders(d, &of_events, "expired events");
+    report_holders(d, &of_snapshots, "the records of expired snapshots");
+    if (rc != 0)
+        cmd_doctor_failed(d, rc, &err);
 }
 
 /* The advice has no command that removes events, since only the job knows whether they are to be archived. */
@@ -85,10 +113,9 @@ static void report_unarchived(struct doctor *d) {
     struct doctor_finding f = {.state = DOCTOR_NOTE};
     f.text = cmd_doctor_text("%s has archives and a limit, but no archive policy%s", found.stream_id,
                              found.has_more ? "; the same goes for other streams" : "");
-    f.advice =
-        "A scavenge that is not told to archive continues where the last one did, but removes the events of new "
-        "streams "
-        "for good. To archive those too, use esdb-stream set --archive=DIR PATTERN; --no-archive ends the archiving.";
+    f.advice = "A scavenge that is not told to archive continues where the last one did, but removes the events of "
+               "new streams for good. To archive those too, use esdb-stream set --archive=DIR PATTERN; --no-archive "
+               "ends the archiving.";
     cmd_doctor_report(d, f);
 }
 
@@ -106,6 +133,7 @@ void cmd_doctor_retention(struct doctor *d) {
             report_overdue(d, &overdue);
         report_held(d, plan, ESDB_HELD_BY_SUBSCRIPTION);
         report_held(d, plan, ESDB_HELD_BY_SNAPSHOT);
+        report_saved_states(d, plan);
         conclude(d, plan);
         report_unsaved(d, plan);
         report_unarchived(d);

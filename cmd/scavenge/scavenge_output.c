@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/scavenge/scavenge.h"
-#include "libcore/retention/needs.h"
+#include "libcore/retention/holders.h"
 #include "libcore/retention/plan_archives.h"
 #include "serve/wire/run_protocol.h"
 
@@ -48,6 +48,21 @@ static char *name_of_location(const esdb *db, const char *where) {
     return name;
 }
 
+static const struct {
+    const char *word, *key_of_holder, *reason;
+} holds[] = {
+    [ESDB_HELD_BY_SNAPSHOT] = {"snapshot", "kind", "a saved state needs them"},
+    [ESDB_HELD_BY_SUBSCRIPTION] = {"subscription", "subscription", "a subscription needs them"},
+    [ESDB_HELD_BY_PROJECTION] = {"projection", "projection", "a projection needs them"},
+};
+
+static void put_hold(struct es_buffer *b, const struct esdb_cut *c) {
+    es_put_number(b, "held", c->wanted - c->before);
+    es_put_string(b, "held_by", holds[c->held].word);
+    if (c->holder.len > 0)
+        es_put_text(b, holds[c->held].key_of_holder, c->holder);
+}
+
 static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
     struct es_buffer *b = cmd_record();
     es_put_text(b, "stream_id", c->stream_id);
@@ -57,12 +72,8 @@ static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
     }
     es_put_number(b, "count", c->before - c->from);
     es_put_number(b, "bytes", c->bytes);
-    if (c->held != ESDB_HELD_NOT) {
-        es_put_number(b, "held", c->wanted - c->before);
-        es_put_string(b, "held_by", c->held == ESDB_HELD_BY_SNAPSHOT ? "snapshot" : "subscription");
-    }
-    if (c->held == ESDB_HELD_BY_SUBSCRIPTION)
-        es_put_text(b, "subscription", c->holder);
+    if (c->held != ESDB_HELD_NOT)
+        put_hold(b, c);
     if (k->where)
         es_put_string(b, "archive", k->where);
     if (k->end > k->first) {
@@ -74,20 +85,19 @@ static void print_cut_record(const struct esdb_cut *c, const struct keys *k) {
     cmd_print_record(b);
 }
 
-static const char *reason_for_keeping(esdb *db, const struct esdb_cut *c) {
-    if (c->held == ESDB_HELD_BY_SUBSCRIPTION)
-        return "a subscription needs them";
-    return es_is_held_for_aggregate(db, c) ? "a program's aggregate needs them" : "no snapshot covers them";
+static bool is_uncovered(const struct esdb_cut *c) {
+    return c->held == ESDB_HELD_BY_SNAPSHOT && c->holder.len == 0;
 }
 
-static void print_cut_row(esdb *db, const struct esdb_cut *c, const struct keys *k) {
+static void print_cut_row(const struct esdb_cut *c, const struct keys *k) {
     struct cmd_out *out = cmd_stdout();
     cmd_out_printf(out, "%10" PRIu64 "  %12" PRIu64 "  ", c->before - c->from, c->bytes);
     cmd_out_plain(out, c->stream_id);
     if (c->before > c->from)
         cmd_out_printf(out, "  versions %" PRIu64 " to %" PRIu64, c->from, c->before - 1);
     if (c->held != ESDB_HELD_NOT)
-        cmd_out_printf(out, "  (%" PRIu64 " kept: %s)", c->wanted - c->before, reason_for_keeping(db, c));
+        cmd_out_printf(out, "  (%" PRIu64 " kept: %s)", c->wanted - c->before,
+                       is_uncovered(c) ? "no snapshot covers them" : holds[c->held].reason);
     if (k->where) {
         cmd_out_text(out, k->end > k->first ? "  archived in " : "  to be archived in ");
         cmd_out_plain(out, fmt_text(k->where));
@@ -109,27 +119,24 @@ static void print_cut(esdb *db, const struct cmd_scavenge_request *q, const esdb
     if (q->json)
         print_cut_record(c, k);
     else
-        print_cut_row(db, c, k);
+        print_cut_row(c, k);
     free(k->where);
 }
 
-static void tell_of_snapshots(esdb *db, const struct esdb_cut *cuts, size_t count) {
-    struct es_few_streams aggregates = {0};
-    char names[ES_WARNING_ROOM];
+static void tell_of_states(esdb *db, const esdb_plan *p) {
+    struct es_holders holders = {0};
+    struct esdb_error err = {0};
+    size_t count;
+    const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
     uint64_t uncovered = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (es_is_held_for_aggregate(db, &cuts[i]))
-            es_few_streams_add(&aggregates, cuts[i].stream_id);
-        else
-            uncovered += cuts[i].held == ESDB_HELD_BY_SNAPSHOT;
-    }
+    for (size_t i = 0; i < count; i++)
+        uncovered += is_uncovered(&cuts[i]);
     if (uncovered > 0)
         cmd_message("%" PRIu64 " stream%s keep%s events that no snapshot covers (--no-require-snapshot)", uncovered,
                     plural(uncovered), uncovered == 1 ? "s" : "");
-    if (aggregates.count > 0)
-        cmd_message("%s: events are kept for the older snapshot of a program that loads the stream as an aggregate; "
-                    "let that program save a newer one, because it cannot continue from a fold's",
-                    es_few_streams_print(&aggregates, names));
+    cmd_report(es_holders_add_plan(&holders, p, &err), &err);
+    es_holders_tell(db, &holders, "events");
+    es_holders_release(&holders);
 }
 
 int cmd_show_cuts(esdb *db, const struct cmd_scavenge_request *q, const esdb_plan *p,
@@ -143,7 +150,7 @@ int cmd_show_cuts(esdb *db, const struct cmd_scavenge_request *q, const esdb_pla
         bytes += c[i].bytes;
         if (!q->quiet && !q->plan && (c[i].before > c[i].from || c[i].held != ESDB_HELD_NOT))
             print_cut(db, q, p, &c[i], &keys);
-        snapshot += c[i].held == ESDB_HELD_BY_SNAPSHOT;
+        snapshot += c[i].held == ESDB_HELD_BY_SNAPSHOT || c[i].held == ESDB_HELD_BY_PROJECTION;
         if (c[i].held == ESDB_HELD_NOT && c[i].before < c[i].wanted && passed++ == 0)
             cmd_message("%.*s: was deleted or undeleted since the plan was made; nothing of it was removed",
                         (int)c[i].stream_id.len, c[i].stream_id.at);
@@ -152,7 +159,7 @@ int cmd_show_cuts(esdb *db, const struct cmd_scavenge_request *q, const esdb_pla
     }
     if (q->dry_run && !q->quiet && !q->json)
         cmd_out_printf(cmd_stdout(), "%10" PRIu64 "  %12" PRIu64 "  in total\n", events, bytes);
-    tell_of_snapshots(db, c, count);
+    tell_of_states(db, p);
     if (held > 0)
         cmd_message("%.*s: keeps events that the subscription %.*s has not processed yet%s (--ignore-subscriptions)",
                     (int)c[first].stream_id.len, c[first].stream_id.at, (int)c[first].holder.len, c[first].holder.at,

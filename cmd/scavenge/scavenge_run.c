@@ -402,7 +402,7 @@ static int reclaim(esdb *db, const struct cmd_scavenge_request *q, const esdb_pl
     return archived ? archived : status;
 }
 
-int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
+static int scavenge(esdb *db, const struct cmd_scavenge_request *q) {
     struct esdb_error err = {0};
     esdb_plan *p;
     bool has_failed, is_cut_off = false;
@@ -432,4 +432,10 @@ int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
         status = reclaim(db, q, p, status, was_sized ? cmd_check_applied_size : NULL);
     esdb_plan_close(p);
     return status;
+}
+
+int cmd_scavenge(esdb *db, const struct cmd_scavenge_request *q) {
+    struct cmd_scavenge_request located = *q;
+    located.r.to_directory = q->archive && !(q->where && fmt_begins(q->where, "exec:"));
+    return scavenge(db, &located);
 }

@@ -265,11 +265,28 @@ int cmd_snapshot_list(esdb *db, const struct cmd_snapshot_request *r) {
 
 /* ---- removing ---- */
 
+static int delete_kind(esdb *db, const struct cmd_snapshot_request *r) {
+    struct esdb_error err = {0};
+    size_t streams;
+    const int rc = esdb_snapshot_delete_kind(db, r->stream, fmt_text(r->kind), &streams, &err);
+
+    if (rc == 0 && !r->quiet) {
+        struct es_buffer *b = cmd_record();
+
+        es_put_string(b, "kind", r->kind);
+        es_put_number(b, "streams", streams);
+        cmd_print_record(b);
+    }
+    return cmd_report(rc, &err);
+}
+
 int cmd_snapshot_remove(esdb *db, const struct cmd_snapshot_request *r) {
     struct esdb_error err = {0};
     size_t count = 0;
     int rc;
 
+    if (r->kind)
+        return delete_kind(db, r);
     if (r->action == PRUNE)
         rc = esdb_snapshot_prune(db, r->stream, r->keep, &count, &err);
     else

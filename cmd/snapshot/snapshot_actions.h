@@ -14,6 +14,7 @@ struct cmd_snapshot_request {
     bool has_at, has_upto;
     uint64_t version;    /* of save */
     const char *history; /* of save: a bookmark; NULL: none */
+    const char *kind;    /* of delete; NULL: all. With one, `stream` is a pattern */
     uint64_t at, upto, keep;
     uint64_t as_of;
     bool nothing_yet;          /* --as-of is before the first event */

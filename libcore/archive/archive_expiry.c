@@ -74,7 +74,7 @@ static int judge(struct es_expiry *x, const struct es_archive_entry *e, bool may
     const bool is_read = rc == 0 || rc == -ECANCELED;
     enum es_archive_owner owner = ES_ARCHIVE_OF_OTHER_STORE;
     const int decided = is_read ? es_archive_decide_owner(x->location->db, m, &owner, err) : 0;
-    const struct es_old_archive old = {e, m->last_position, m->last_epoch_us, false};
+    const struct es_old_archive old = {e, m->last_position, m->last_epoch_us, false, false};
     es_archive_manifest_release(&r.manifest);
 
     if (decided < 0)
@@ -261,6 +261,18 @@ static int find_remaining(const struct es_expiry *x, struct es_evidence *remaini
         rc = es_coverage_join(&remaining->verified, err);
     return rc < 0 || es_archive_is_in_store(a) ? rc
                                                : es_evidence_gather_elsewhere(remaining, a->db, a->where, NULL, err);
+}
+
+int es_expiry_excuse_copies(struct es_expiry *x, struct esdb_error *err) {
+    struct es_evidence remaining = {0};
+    int rc = find_remaining(x, &remaining, err);
+    if (rc == 0)
+        rc = es_evidence_gather_moved_out(&remaining, x->location, &x->rules, NULL, err);
+    for (ES_EACH(es_old_archive, old, x->old))
+        if (rc == 0 && !es_coverage_lacks(&remaining.verified, &x->rules, old->entry))
+            old->is_needed = false;
+    es_evidence_release(&remaining);
+    return rc;
 }
 
 /* The versions of a duplicate are still expected in the archive that remains. */

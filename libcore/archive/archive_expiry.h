@@ -12,6 +12,7 @@ struct es_old_archive {
     const struct es_archive_entry *entry; /* valid as long as the expiry */
     uint64_t last_position, last_epoch_us;
     bool is_deleted;
+    bool is_needed; /* by a saved state; see retention/needed_archives.h */
 };
 
 struct es_expiry {
@@ -41,6 +42,9 @@ int es_expiry_check_directories(esdb *db, const struct esdb_query *q, struct esd
 /* Finds the old archives of the query's streams, and changes nothing. Fails if they may be mere copies of archives in a
  * directory that is away (archive_successor.h). The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
+
+/* Clears is_needed of the old archives whose events another verified archive keeps. */
+int es_expiry_excuse_copies(struct es_expiry *x, struct esdb_error *err);
 
 /* Records that they have expired, and then deletes them. Planning and applying again finishes an interrupted call. */
 int es_expiry_apply(struct es_expiry *x, struct esdb_error *err);

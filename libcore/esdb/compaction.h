@@ -15,15 +15,21 @@ struct esdb_retention {
     uint64_t before_us;        /* events older than this; 0: not set. ESDB_EUSAGE: later than tomorrow */
     uint64_t before_version;   /* versions below this; UINT64_MAX: not set */
     uint64_t keep;             /* all but this many of the newest events; UINT64_MAX: not set */
-    bool without_snapshot;     /* include versions that no snapshot covers */
+    bool without_snapshot;     /* include versions that no snapshot covers, or that a saved state needs */
     bool ignore_subscriptions; /* include events that a subscription has not processed yet */
     bool with_bytes;           /* measure the removed events, which means reading them */
     bool with_own;             /* list superseded system events too; such a plan is for information only */
     bool require_snapshot;     /* policies, too, keep what no snapshot covers, even without any snapshot */
+    bool to_directory;         /* the plan will get an archive that is a directory; applying it checks that */
 };
 ESDB_API void esdb_retention_init(struct esdb_retention *r);
 
-enum esdb_held { ESDB_HELD_NOT, ESDB_HELD_BY_SNAPSHOT, ESDB_HELD_BY_SUBSCRIPTION };
+enum esdb_held {
+    ESDB_HELD_NOT,
+    ESDB_HELD_BY_SNAPSHOT,     /* no snapshot covers the events, or none of the holder's kind does */
+    ESDB_HELD_BY_SUBSCRIPTION, /* it has not processed them */
+    ESDB_HELD_BY_PROJECTION    /* its state would be lost without them */
+};
 
 /* What is removed from one stream: versions from .. before - 1. Superseded events of system streams are removed by
  * compaction and never part of a plan that is written or applied. */
@@ -32,8 +38,8 @@ struct esdb_cut {
     uint64_t from, before;   /* equal: nothing is removed, because all of it is held */
     uint64_t bytes;          /* stored size; 0 if not measured */
     uint64_t wanted;         /* `before` according to the rules alone */
-    enum esdb_held held;     /* why the rest is kept: no snapshot covers it, or a subscription needs it */
-    struct esdb_text holder; /* the subscription's name */
+    enum esdb_held held;     /* why the rest is kept */
+    struct esdb_text holder; /* the name of the subscription, the projection or the kind of snapshot; or empty */
 };
 
 typedef struct esdb_plan esdb_plan;

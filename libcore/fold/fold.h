@@ -62,7 +62,7 @@ struct es_fold_state {
     uint64_t missing; /* how many of those were not found in archives */
     uint64_t events;
     bool has_gap;              /* a salvage has lost some of its events: there is no state */
-    bool is_taken_over;        /* it began with a snapshot of the former kind */
+    bool is_taken_over;        /* it began with a snapshot of the former kind, or is saved to release that kind */
     bool lacked_zone;          /* it began with a snapshot that depends on a time zone, but does not say on which */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
@@ -274,6 +274,9 @@ bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id);
 
 /* Returns whether a snapshot says that its fold has taken over from the kind of this one. */
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id);
+
+/* Sets s->is_taken_over if the former kind of the fold still holds events of the stream, whether or not its state was needed. */
+int es_fold_release_former(const esdb_fold *f, esdb *db, struct es_fold_state *s, struct esdb_error *err);
 
 /* Note what goes into a state: a snapshot that fits or is taken over, and then the type of each event. 0 or -ENOMEM. */
 int es_fold_note_snapshot(const esdb_fold *f, struct es_fold_state *s, const struct es_snapshot_identity *id);

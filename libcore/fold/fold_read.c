@@ -327,11 +327,14 @@ int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *er
     if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
         return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
     struct es_fold_state *s = &f->state[f->order[f->next - 1]];
+    int rc = es_fold_release_former(f, db, s, err);
+    if (rc != 0)
+        return rc;
     /* The first snapshot of a kind tells retention that this fold needs the stream, however quiet that is. */
     const bool is_urgent = s->snapshot_version < 0 || s->is_taken_over || s->was_replaced;
     if (s->missing || s->has_gap || s->version < 0 || (s->events < every && !is_urgent) || es_fold_is_refused())
         return ESDB_END;
-    int rc = es_fold_describe(f, s, &metadata);
+    rc = es_fold_describe(f, s, &metadata);
     es_fold_put(&text, NULL, f, s, true);
     struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
                                          .state = es_buffer_text(&text),

@@ -14,7 +14,7 @@
 #include "format/event.h"
 #include "libcore/base/json_object.h"
 #include "libcore/fold/fold.h"
-#include "libcore/snapshot/snapshot.h"
+#include "libcore/snapshot/kinds.h"
 #include "libcore/snapshot/snapshot_schemas.h"
 
 #define SCHEMAS_SIZE_MAX 4096u /* the list is searched for each event; ES_SNAPSHOT_ALL_TYPES ends a longer one */
@@ -155,4 +155,16 @@ bool es_fold_is_own(void *fold, const struct es_snapshot_identity *id) {
 bool es_fold_is_replaced_by(const esdb_fold *f, const struct es_snapshot_identity *id) {
     char room[ES_FOLD_SIGNATURE_ROOM];
     return id->replaces.at && fmt_json_string_equal(id->replaces, sign(f, OF_SNAPSHOT, room));
+}
+
+int es_fold_release_former(const esdb_fold *f, esdb *db, struct es_fold_state *s, struct esdb_error *err) {
+    char room[ES_FOLD_SIGNATURE_ROOM];
+    struct es_snapshot_kinds kinds = {.db = db, .as_of = UINT64_MAX};
+    if (!f->former_kind.at || s->is_taken_over || fmt_text_equal(f->former_kind, sign(f, OF_SNAPSHOT, room)))
+        return 0;
+    const int rc = es_snapshot_kinds_load_all(&kinds, es_fold_name(f, s), err);
+    const struct es_snapshot_kind *former = es_snapshot_kinds_find(&kinds, f->former_kind);
+    s->is_taken_over = rc == 0 && former && former->fold.len > 0 && !former->is_replaced;
+    es_snapshot_kinds_release(&kinds);
+    return rc;
 }

@@ -6,11 +6,10 @@
 
 #include "format/system_streams.h"
 #include "libcore/base/buffer.h"
-#include "libcore/esdb.h"
+#include "libcore/snapshot/identity.h"
 
-#define ES_FORMER_KIND_ROOM 128u      /* folds write much shorter ones */
-#define ES_FORMER_KINDS_MAX 10u       /* that one run offers */
-#define ES_KIND_OF_PROGRAMS "program" /* stands for the snapshots that name no fold */
+#define ES_FORMER_KIND_ROOM 128u /* folds write much shorter ones */
+#define ES_FORMER_KINDS_MAX 10u  /* that one run offers */
 
 /* For esdb_fold_read(), `kind` is the field "fold" of the snapshots that the fold may take over; it is borrowed. For
  * esdb_fold_continue(), kind.at is NULL. */

@@ -5,10 +5,12 @@
 
 #include "format/system_streams.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/base/each.h"
 #include "libcore/index/time_search.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/policy.h"
 #include "libcore/retention/retention.h"
+#include "libcore/snapshot/kinds.h"
 
 /* The store at the earlier time. */
 struct past {
@@ -79,6 +81,18 @@ static int limit_to_snapshot(const struct past *p, struct esdb_text stream, uint
     return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
 }
 
+/* A rare fold may have released its events only since. */
+static int limit_to_kinds(const struct past *p, struct esdb_text stream, uint64_t *before, struct esdb_error *err) {
+    struct es_snapshot_kinds then = {.db = p->db, .as_of = p->end_position - 1};
+    const int rc = es_snapshot_kinds_load(&then, stream, err);
+    for (ES_EACH(es_snapshot_kind, kind, then.list))
+        if (!kind->is_replaced &&
+            (es_snapshot_is_followed(&then, kind->latest) || es_snapshot_is_followed(&then, kind->discarded)))
+            *before = MIN(*before, kind->fitting.end);
+    es_snapshot_kinds_release(&then);
+    return rc;
+}
+
 static int add_cut(struct past *p, const struct esdb_cut *cut, struct es_overdue *out, struct esdb_error *err) {
     uint64_t before = cut->before;
     int rc = before > cut->from ? limit_to_policy(p, cut, &before, err) : 0;
@@ -86,6 +100,8 @@ static int add_cut(struct past *p, const struct esdb_cut *cut, struct es_overdue
         rc = limit_to_subscriptions(p, cut->stream_id, &before, err);
     if (rc == 0 && before > cut->from)
         rc = limit_to_snapshot(p, cut->stream_id, &before, err);
+    if (rc == 0 && before > cut->from)
+        rc = limit_to_kinds(p, cut->stream_id, &before, err);
     if (rc < 0 || before <= cut->from)
         return rc;
     out->streams++;

@@ -15,6 +15,9 @@ const struct es_option es_snapshot_save_options[] = {
 const struct es_option es_snapshot_choice_options[] = {
     {0, "at", "VERSION", "the snapshot of exactly this version", .flags = ES_REMOTE, .rest_argument = "N",
      .actions = "load and exists and delete"},
+    {0, "kind", "KIND", "with delete: the snapshots of this kind, of all streams that match the pattern STREAM",
+     .flags = ES_REMOTE | ES_ONCE, .rest_help = "only this kind of snapshot; the stream is then a pattern",
+     .actions = "delete"},
     {0, "upto", "VERSION", "with load and exists: the latest snapshot up to this version", .flags = ES_REMOTE,
      .rest_help = "the latest snapshot up to this version", .rest_argument = "N", .actions = "load and exists",
      .other_names = "--to --before"},

@@ -39,6 +39,7 @@
 #include "libcore/retention/index_space.h"
 #include "libcore/retention/merge_segments.h"
 #include "libcore/retention/retention.h"
+#include "libcore/snapshot/kind_change.h"
 #include "libcore/store/store.h"
 #include "libcore/stream/delete.h"
 #include "libcore/subscription/subscription.h"
@@ -334,6 +335,8 @@ static int compact(struct es_compaction *c, struct esdb_error *err) {
     uint64_t *names = NULL, quarantined = 0;
     size_t count = 0;
     int rc = look(c, true, err);
+    if (rc == 0 && es_snapshots_note_discarded(c->db, c->tombstones))
+        rc = look(c, false, err);
     if (rc == 0 && !c->has_proofs && es_truncations_sum_up(c->db, c->tombstones))
         rc = look(c, false, err);
     if (rc == 0 && !c->has_proofs)

@@ -2,6 +2,7 @@
 #include "libcore/retention/needs.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "libcore/base/each.h"
@@ -24,7 +25,7 @@ struct question {
 /* Reports a reader that needs the stream from a version on, if the loss reaches that far. */
 static void answer(const struct question *q, enum es_need_kind kind, struct esdb_text name, uint64_t version) {
     if (q->kinds & kind && version < q->loss->before)
-        q->fn(q->context, &(struct es_need){kind, name, q->loss->stream, version});
+        q->fn(q->context, &(struct es_need){kind, name, q->loss->stream, version, FMT_TEXT("")});
 }
 
 /* The same for one that has processed everything before a position. */
@@ -46,7 +47,9 @@ static int ask_aggregate(const struct question *q, struct esdb_error *err) {
     const int rc = es_snapshot_find_aggregate(q->db, q->loss->stream, from > 0 ? from - 1 : 0, UINT64_MAX, &s, err);
     if (rc < 0)
         return rc == ESDB_ENOTFOUND ? 0 : rc;
-    answer(q, ES_NEED_NEWER_SNAPSHOT, FMT_TEXT(""), s.version + 1);
+    if (s.version + 1 < q->loss->before)
+        q->fn(q->context, &(struct es_need){ES_NEED_NEWER_SNAPSHOT, FMT_TEXT(""), q->loss->stream, s.version + 1,
+                                            FMT_TEXT(ES_KIND_OF_AGGREGATES)});
     esdb_snapshot_release(&s);
     return 0;
 }
@@ -59,13 +62,6 @@ static int ask_newest_snapshot(const struct question *q, struct esdb_error *err)
         return rc;
     answer(q, ever ? ES_NEED_NEWER_SNAPSHOT : ES_NEED_FIRST_SNAPSHOT, FMT_TEXT(""), (uint64_t)(newest + 1));
     return newest >= 0 ? ask_aggregate(q, err) : 0;
-}
-
-bool es_is_held_for_aggregate(esdb *db, const struct esdb_cut *cut) {
-    int64_t newest;
-    bool ever;
-    return cut->held == ESDB_HELD_BY_SNAPSHOT && es_newest_snapshot(db, cut->stream_id, &newest, &ever, NULL) == 0 &&
-           newest >= (int64_t)cut->before;
 }
 
 static int ask_consumers(const struct question *q, const struct es_holds *holds, struct esdb_error *err) {
@@ -91,9 +87,9 @@ static int is_selected(const void *context, const struct esdb_event *e, const st
     const struct es_loss *loss = selection->loss;
     bool is_erased = false;
     int rc = 0;
-    if (loss->kind == ES_LOSS_ERASURE && !fmt_is_link_stream(selection->stream))
+    if (!fmt_is_link_stream(selection->stream))
         is_erased = s->version >= loss->from;
-    else if (loss->kind == ES_LOSS_ERASURE && loss->epoch_us <= e->epoch_us)
+    else if (loss->epoch_us <= e->epoch_us)
         rc = es_link_sources_include(s->sources, loss->stream, &is_erased, err);
     return rc < 0 ? rc : is_erased == selection->of_erased;
 }
@@ -110,26 +106,73 @@ static int collect(esdb *db, const struct selection *selection, struct es_snapsh
     return rc;
 }
 
-static bool is_lost(const struct es_loss *loss, uint64_t version) {
-    return loss->from <= version && version < loss->before;
+/* Sets *out if the log and the archives have all events of the stream from a version on. */
+static int has_events_from(const struct question *q, const struct es_snapshot_kinds *all, uint64_t version, bool *out,
+                           struct esdb_error *err) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = true};
+    struct esdb_query events = es_stream_query(&q->loss->stream, 0);
+    struct esdb_error why = {0};
+    events.from_version = version;
+    events.to_version = all->first - 1;
+    const int rc = version >= all->first ? 0 : es_range_check(q->db, &events, &check, &why);
+    *out = rc == 0;
+    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
 }
 
-/* A reader that was stranded earlier is not reported again, unless events go on the strength of its snapshot. */
-static void answer_for_removal(const struct question *q, const struct es_snapshot_kind *kind) {
-    const uint64_t next = kind->latest.end;
-    if (is_lost(q->loss, next))
-        answer(q, ES_NEED_SNAPSHOT, kind->fold, next);
-    else if (next >= q->loss->before && kind->fitting.end < q->loss->before)
-        answer(q, ES_NEED_UNFIT_SNAPSHOT, kind->fold, q->loss->from);
+/* Returns the version with which the reader of a kind begins. A fold takes its snapshot only if the log has the next event, and if no
+ * program has replaced it. */
+static uint64_t start_of(const struct es_snapshot_kinds *all, const struct es_snapshot_kind *kind) {
+    const bool takes_snapshot =
+        kind->fold.len == 0 || (es_snapshot_is_followed(all, kind->fitting) && kind->correction.end == 0);
+    return takes_snapshot ? MAX(kind->fitting.end, all->begin) : all->begin;
 }
 
-static void answer_for_expiry(const struct question *q, const struct es_snapshot_kinds *all,
-                              const struct es_snapshot_kind *kind) {
-    const uint64_t next = kind->latest.end;
-    const enum es_need_kind need =
-        es_snapshot_is_followed(all, kind->latest) ? ES_NEED_UNFIT_SNAPSHOT : ES_NEED_SNAPSHOT;
-    if (!es_snapshot_kinds_serve(all, kind) && (is_lost(q->loss, next) || is_lost(q->loss, all->begin)))
-        q->fn(q->context, &(struct es_need){need, kind->fold, q->loss->stream, next});
+/* Finds the first version that a kind needs. A reader that lacks events already needs those with which its user can still bring it
+ * back, such as by --keep-state. UINT64_MAX: none. */
+static int find_first_needed(const struct question *q, const struct es_snapshot_kinds *all,
+                             const struct es_snapshot_kind *kind, uint64_t *out, struct esdb_error *err) {
+    bool can_compute;
+    *out = start_of(all, kind);
+    const int rc = has_events_from(q, all, *out, &can_compute, err);
+    if (can_compute)
+        return rc;
+    if (es_snapshot_is_followed(all, kind->latest))
+        *out = kind->latest.end;
+    else
+        *out = es_snapshot_is_followed(all, kind->discarded) ? all->first : UINT64_MAX;
+    return rc;
+}
+
+/* Archiving takes nothing from a program. A fold whose snapshot it passes starts over, for which it needs all events. */
+static int ask_kind(const struct question *q, const struct es_snapshot_kinds *all, const struct es_snapshot_kind *kind,
+                    struct esdb_error *err) {
+    const struct es_loss *loss = q->loss;
+    const bool is_archiving = loss->kind == ES_LOSS_ARCHIVING;
+    bool can_start_over = false;
+    uint64_t needed;
+    if (kind->is_replaced || (is_archiving && kind->fold.len == 0))
+        return 0;
+    int rc = find_first_needed(q, all, kind, &needed, err);
+    if (rc == 0 && needed < loss->before && is_archiving)
+        rc = has_events_from(q, all, all->begin, &can_start_over, err);
+    if (rc != 0 || needed >= loss->before || can_start_over)
+        return rc;
+    const bool is_unfit = kind->fitting.end < kind->latest.end && needed < kind->latest.end;
+    q->fn(q->context, &(struct es_need){is_unfit ? ES_NEED_UNFIT_SNAPSHOT : ES_NEED_SNAPSHOT, kind->fold, loss->stream,
+                                        MAX(needed, loss->from), es_snapshot_name_of(kind)});
+    return 0;
+}
+
+static int ask_kinds(const struct question *q, struct es_snapshot_kinds *all, struct esdb_error *err) {
+    all->db = q->db;
+    all->as_of = UINT64_MAX;
+    int rc = es_snapshot_kinds_load_all(all, q->loss->stream, err);
+    if (q->loss->kind != ES_LOSS_EXPIRY) /* the events may have left the log already */
+        all->first = MIN(all->first, q->loss->from);
+    for (ES_EACH(es_snapshot_kind, kind, all->list))
+        if (rc == 0)
+            rc = ask_kind(q, all, kind, err);
+    return rc;
 }
 
 /* Returns whether the log and the archives have all events of the stream from a version on. */
@@ -142,9 +185,8 @@ static bool can_read_from(esdb *db, struct esdb_text stream, const struct es_sna
 /* Returns the version from which the reader of a kind must go on with the given snapshots. */
 static uint64_t first_needed(const struct es_snapshot_kinds *k, const struct es_snapshot_kind *reader) {
     for (ES_EACH(es_snapshot_kind, own, k->list))
-        if (own->is_aggregate == reader->is_aggregate && fmt_text_equal(own->fold, reader->fold) &&
-            own->fitting.end > 0)
-            return own->fitting.end;
+        if (own->is_aggregate == reader->is_aggregate && fmt_text_equal(own->fold, reader->fold))
+            return start_of(k, own);
     return k->begin;
 }
 
@@ -154,7 +196,8 @@ static int ask_erased_snapshots(const struct question *q, struct es_needs *n, st
     for (ES_EACH(es_snapshot_kind, kind, n->erased.list))
         if (rc == 0 && !kind->is_replaced && can_read_from(q->db, stream, &n->erased, kind->latest.end) &&
             !can_read_from(q->db, stream, &n->kept, first_needed(&n->kept, kind)))
-            q->fn(q->context, &(struct es_need){ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first});
+            q->fn(q->context,
+                  &(struct es_need){ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first, es_snapshot_name_of(kind)});
     return rc;
 }
 
@@ -166,20 +209,10 @@ static int ask_snapshots(const struct question *q, struct es_needs *n, struct es
         return rc;
     if (q->loss->kind != ES_LOSS_REMOVAL && tombstones.truncated_before <= es_stream_begin(stream, &tombstones))
         return 0; /* any state can be computed from the log */
+    if (q->loss->kind != ES_LOSS_ERASURE)
+        return ask_kinds(q, &n->kept, err);
     rc = collect(q->db, &(struct selection){q->loss, stream, false, false}, &n->kept, err);
-    if (rc != 0)
-        return rc;
-    if (q->loss->kind == ES_LOSS_ERASURE)
-        return ask_erased_snapshots(q, n, stream, err);
-    for (ES_EACH(es_snapshot_kind, kind, n->kept.list)) {
-        if (kind->is_replaced)
-            continue;
-        if (q->loss->kind == ES_LOSS_REMOVAL)
-            answer_for_removal(q, kind);
-        else
-            answer_for_expiry(q, &n->kept, kind);
-    }
-    return 0;
+    return rc == 0 ? ask_erased_snapshots(q, n, stream, err) : rc;
 }
 
 static int ask_snapshots_of_links(const struct question *q, struct es_needs *n, struct esdb_error *err) {
@@ -251,7 +284,9 @@ int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds
     int rc = 0;
     if (loss->from >= loss->before)
         return 0;
-    if (loss->kind != ES_LOSS_REMOVAL)
+    if (loss->kind == ES_LOSS_ARCHIVING) /* projections go on from the archives */
+        kinds &= ~(unsigned)(ES_NEED_PROJECTION | ES_NEED_REBUILD);
+    else if (loss->kind != ES_LOSS_REMOVAL)
         kinds &= ES_NEEDS_OF_STATES;
     if (kinds & (ES_NEED_FIRST_SNAPSHOT | ES_NEED_NEWER_SNAPSHOT))
         rc = ask_newest_snapshot(&q, err);

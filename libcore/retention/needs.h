@@ -15,9 +15,10 @@
 /* The versions from .. before - 1 of a stream. */
 struct es_loss {
     enum {
-        ES_LOSS_REMOVAL, /* they leave the log; `from` was the first visible one */
-        ES_LOSS_ERASURE, /* they go together with every state that contains them */
-        ES_LOSS_EXPIRY   /* they have left the log, and now their archives are deleted */
+        ES_LOSS_REMOVAL,   /* they leave the log; `from` was the first visible one */
+        ES_LOSS_ARCHIVING, /* likewise, but they go to a directory, where readers find them */
+        ES_LOSS_ERASURE,   /* they go together with every state that contains them */
+        ES_LOSS_EXPIRY     /* they have left the log, and now their archives are deleted */
     } kind;
     struct esdb_text stream;
     uint64_t from, before;
@@ -25,7 +26,7 @@ struct es_loss {
 };
 
 enum es_need_kind {
-    /* These can hold a removal back, and are given for no other loss. */
+    /* These are given only for events that leave the log. */
     ES_NEED_FIRST_SNAPSHOT = 1 << 0, /* the stream never had a snapshot */
     ES_NEED_NEWER_SNAPSHOT = 1 << 1, /* no snapshot covers the events, or the aggregate's own does not */
     ES_NEED_CONSUMER = 1 << 2,       /* the subscription, parked event, link or projection that is furthest behind */
@@ -42,6 +43,7 @@ struct es_need {
     struct esdb_text name;   /* of the consumer or projection, or the signature of the fold; else empty */
     struct esdb_text stream; /* that of the loss, or that of a link which has copied from it */
     uint64_t version; /* the first one that is needed; for snapshots that are erased, the first one left in the log */
+    struct esdb_text snapshot_kind; /* as from es_snapshot_name_of(), if one kind has the need; else empty */
 };
 
 /* Set `db`, and zero the rest. Projections and links are read once, at the first question about them. */
@@ -74,9 +76,6 @@ typedef void es_need_fn(void *context, const struct es_need *need);
 int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds, es_need_fn *fn, void *context,
                   struct esdb_error *err);
 
-/* Returns whether a snapshot covers the events that a cut keeps, and only the older one of an aggregate holds them back. */
-bool es_is_held_for_aggregate(esdb *db, const struct esdb_cut *cut);
-
 /* ---- needs_warning.c ---- */
 
 /* The first few of any number of streams. All zero: none. */
@@ -103,8 +102,8 @@ void es_needs_note(struct es_needs *n, const struct es_loss *loss);
 /* Names each of those in one warning, or warns that it cannot tell. */
 void es_needs_warn(const struct es_needs *n, bool is_dry_run);
 
-/* Both steps for the cuts of a plan, and for the erasures that were recorded from a position on. */
-void es_needs_warn_of_plan(esdb *db, const esdb_plan *p, bool is_dry_run);
+/* Both steps for the cuts of a plan that may give states up, and for the erasures that were recorded from a position on. */
+void es_needs_warn_of_plan(esdb *db, esdb_plan *p, bool is_dry_run);
 void es_needs_warn_of_erasures(esdb *db, uint64_t position);
 
 /* For a size limit that removes the events before `position`: names who holds back most of these among the cuts of `candidates`. */

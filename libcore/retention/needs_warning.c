@@ -76,6 +76,7 @@ static void note(void *context, const struct es_need *need) {
     struct noted added = {.need = *need, .is_erased = noting->erases};
     if (es_kept_states_include(n->spared, es_need_state(need)))
         return;
+    added.need.snapshot_kind = FMT_TEXT(""); /* it would not outlive the call */
     for (ES_EACH(noted, known, n->noted)) {
         const bool is_same_stream = fmt_text_equal(known->need.stream, need->stream);
         if (known->need.kind != need->kind || !fmt_text_equal(known->need.name, need->name))
@@ -110,8 +111,8 @@ static void warn_of_snapshot(const struct noted *s, const char *streams, bool is
                 is_dry_run ? "would be" : "is", s->need.version, saver, advice);
     else
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%s: %s %s no longer continue from its snapshot of version %" PRIu64 " without the removed events; %s",
-                streams, saver, is_dry_run ? "could" : "can", s->need.version - 1,
+                "%s: %s %s no longer continue without the removed events from version %" PRIu64 " on; %s", streams,
+                saver, is_dry_run ? "could" : "can", s->need.version,
                 is_dry_run ? "let it save a newer snapshot first" : advice);
 }
 
@@ -153,10 +154,16 @@ void es_needs_warn(const struct es_needs *n, bool is_dry_run) {
                 n->doubt.text);
 }
 
-void es_needs_warn_of_plan(esdb *db, const esdb_plan *p, bool is_dry_run) {
+void es_needs_warn_of_plan(esdb *db, esdb_plan *p, bool is_dry_run) {
     struct es_needs needs = {.db = db};
-    for (ES_EACH(esdb_cut, cut, p->cuts))
-        es_needs_note(&needs, &(struct es_loss){ES_LOSS_REMOVAL, cut->stream_id, cut->from, cut->before, 0});
+    if (!p->r.without_snapshot)
+        return;
+    if (is_dry_run)
+        (void)es_plan_load_locations(db, p, &needs.doubt);
+    for (ES_EACH(esdb_cut, cut, p->cuts)) {
+        const struct es_loss loss = es_plan_loss_of(p, cut);
+        es_needs_note(&needs, &loss);
+    }
     es_needs_warn(&needs, is_dry_run);
     es_needs_release(&needs);
 }
@@ -184,13 +191,17 @@ void es_needs_warn_of_erasures(esdb *db, uint64_t position) {
 
 /* ---- size limits ---- */
 
-static void warn_of_holder(esdb *db, const struct esdb_cut *cut, uint64_t count) {
+static void warn_of_holder(const struct esdb_cut *cut, uint64_t count) {
     char until[SUBJECT_ROOM + 80] = "a newer snapshot covers them (--no-require-snapshot removes them)";
     if (cut->held == ESDB_HELD_BY_SUBSCRIPTION)
         snprintf(until, sizeof until, "the subscription %.*s has processed them (--ignore-subscriptions removes them)",
                  (int)cut->holder.len, cut->holder.at);
-    else if (es_is_held_for_aggregate(db, cut))
-        snprintf(until, sizeof until, "the program that loads it as an aggregate saves a newer snapshot");
+    else if (cut->held == ESDB_HELD_BY_PROJECTION)
+        snprintf(until, sizeof until, "the projection %.*s has run", (int)cut->holder.len, cut->holder.at);
+    else if (cut->holder.len > 0)
+        snprintf(until, sizeof until,
+                 "the kind of snapshot '%.*s' is saved again or deleted (esdb-snapshot delete --kind)",
+                 (int)cut->holder.len, cut->holder.at);
     es_warn_once(ES_WARN_BACKLOG,
                  "the size limit takes younger events of other streams, because %.*s keeps %" PRIu64
                  " older event%s until %s",
@@ -214,6 +225,6 @@ int es_needs_warn_of_holder(esdb *db, const esdb_plan *candidates, uint64_t posi
         }
     }
     if (largest)
-        warn_of_holder(db, largest, most);
+        warn_of_holder(largest, most);
     return 0;
 }

@@ -29,7 +29,7 @@ void es_plan_set_archiving(esdb_plan *p, const struct es_archiving *how) {
     p->archiving = *how;
 }
 
-static int load_policies(esdb *db, esdb_plan *p, struct esdb_error *err) {
+int es_plan_load_locations(esdb *db, esdb_plan *p, struct esdb_error *err) {
     es_archive_policies_release(&p->archive_policies);
     es_last_locations_release(&p->last_locations);
     p->lacks_location = false;
@@ -192,7 +192,7 @@ static int check_versions(esdb *db, const esdb_plan *p, struct esdb_error *err) 
 
 int es_plan_write_archives(esdb *db, esdb_plan *p, struct esdb_error *refusal, struct esdb_error *err) {
     assert(!p->archive == !p->archiving.where);
-    int rc = load_policies(db, p, err);
+    int rc = es_plan_load_locations(db, p, err);
     if (rc == 0)
         rc = check_versions(db, p, err);
     if (rc == 0)
@@ -245,7 +245,7 @@ static void preview_policy(esdb *db, esdb_plan *p, const struct es_archive_polic
 
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err) {
     struct esdb_error refusal = {0};
-    int rc = load_policies(db, p, err);
+    int rc = es_plan_load_locations(db, p, err);
     if (rc == 0 && p->archiving.where && first_cut_for(p, NULL))
         rc = preview_location(db, p->archiving.where, err);
     if (rc != 0)

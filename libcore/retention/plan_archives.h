@@ -26,7 +26,10 @@ void es_plan_set_archiving(esdb_plan *p, const struct es_archiving *how);
  * used. ESDB_EUNAVAILABLE: the disk of the caller's location is not mounted. */
 int es_plan_preview_archives(esdb *db, esdb_plan *p, struct esdb_error *err);
 
-/* After a plan was applied or previewed: returns the location for a stream, or NULL if it is not archived. */
+/* Applying and previewing a plan do this too. */
+int es_plan_load_locations(esdb *db, esdb_plan *p, struct esdb_error *err);
+
+/* After that: returns the location for a stream, or NULL if it is not archived. */
 const char *es_plan_location_of(const esdb_plan *p, struct esdb_text stream);
 
 /* Returns whether events have stayed because the location of their archive policy or last archive could not be used. */

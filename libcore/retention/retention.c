@@ -8,6 +8,7 @@
 #include "libcore/append/leader_time.h"
 #include "libcore/append/roll.h"
 #include "libcore/append/store_clock.h"
+#include "libcore/base/each.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/bookmark_time.h"
 #include "libcore/index/link_stream.h"
@@ -56,6 +57,8 @@ struct maker {
     const struct esdb_retention *r;
     struct esdb_plan *plan;
     struct es_holds holds;
+    struct es_needs needs;
+    bool expects_archive; /* a cut has gone further because it is to be archived */
     struct es_policies policies;
     struct es_log_streams logs;
     struct es_time_cache times;
@@ -142,21 +145,63 @@ static void lower(struct esdb_cut *cut, uint64_t before) {
     cut->before = before > cut->from ? before : cut->from;
 }
 
+struct es_loss es_plan_loss_of(const esdb_plan *p, const struct esdb_cut *cut) {
+    const char *where = es_plan_location_of(p, cut->stream_id);
+    const bool stays_readable = where ? !fmt_begins(where, "exec:") : p->r.to_directory;
+    return (struct es_loss){stays_readable ? ES_LOSS_ARCHIVING : ES_LOSS_REMOVAL, cut->stream_id, cut->from,
+                            cut->before, 0};
+}
+
+struct holding {
+    struct esdb_cut *cut;
+    struct es_pool *names;
+    bool lacks_memory;
+};
+
 static void keep_needed(void *context, const struct es_need *need) {
-    struct esdb_cut *cut = context;
+    struct holding *h = context;
+    struct esdb_cut *cut = h->cut;
+    const bool is_projection = need->kind & (ES_NEED_PROJECTION | ES_NEED_REBUILD);
     if (cut->before <= cut->from || need->version >= cut->before)
         return;
     lower(cut, need->version);
-    cut->held = need->kind == ES_NEED_CONSUMER ? ESDB_HELD_BY_SUBSCRIPTION : ESDB_HELD_BY_SNAPSHOT;
-    if (need->kind == ES_NEED_CONSUMER)
+    if (need->kind == ES_NEED_CONSUMER) {
+        cut->held = ESDB_HELD_BY_SUBSCRIPTION;
         cut->holder = need->name;
+        return;
+    }
+    cut->held = is_projection ? ESDB_HELD_BY_PROJECTION : ESDB_HELD_BY_SNAPSHOT;
+    cut->holder = is_projection ? need->name : need->snapshot_kind;
+    h->lacks_memory |= cut->holder.len > 0 && es_pool_keep(h->names, &cut->holder) < 0;
 }
 
 static int hold_for(struct maker *m, unsigned kinds, struct esdb_cut *cut, struct esdb_error *err) {
-    const struct es_loss loss = {ES_LOSS_REMOVAL, cut->stream_id, cut->from, cut->before, 0};
-    struct es_needs needs = {.db = m->db, .holds = &m->holds};
-    const int rc = es_needs_find(&needs, &loss, kinds, keep_needed, cut, err);
-    es_needs_release(&needs);
+    const struct es_loss loss = es_plan_loss_of(m->plan, cut);
+    struct holding h = {.cut = cut, .names = &m->plan->holders};
+    m->needs.db = m->db;
+    m->needs.holds = &m->holds;
+    m->expects_archive |= loss.kind == ES_LOSS_ARCHIVING;
+    const int rc = es_needs_find(&m->needs, &loss, kinds, keep_needed, &h, err);
+    return h.lacks_memory ? es_fail(err, -ENOMEM, "%s", m->db->path) : rc;
+}
+
+static bool may_strand_states(const struct maker *m, const struct esdb_cut *cut) {
+    return !m->r->without_snapshot && cut->before > cut->from && es_is_data_stream(cut->stream_id);
+}
+
+/* Keeps the events without which a kind of snapshot or a projection could not go on. That depends on where the cuts are archived, so it
+ * comes after the other holds of all cuts. */
+static int hold_for_states(struct maker *m, struct esdb_error *err) {
+    bool has_locations = false;
+    int rc = 0;
+    for (ES_EACH(esdb_cut, cut, m->plan->cuts)) {
+        if (rc != 0 || !may_strand_states(m, cut))
+            continue;
+        rc = has_locations ? 0 : es_plan_load_locations(m->db, m->plan, err);
+        has_locations = true;
+        if (rc == 0)
+            rc = hold_for(m, ES_NEEDS_OF_STATES, cut, err);
+    }
     return rc;
 }
 
@@ -173,6 +218,21 @@ static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_
 static int hold_back(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
     const int rc = hold_for_snapshot(m, cut, err);
     return rc == 0 && !m->r->ignore_subscriptions ? hold_for(m, ES_NEED_CONSUMER, cut, err) : rc;
+}
+
+/* Archiving can take hours, in which a snapshot or an archive policy may have gone. */
+static int hold_back_after_archiving(struct maker *m, struct esdb_error *err) {
+    int rc = 0;
+    es_needs_release(&m->needs);
+    m->needs = (struct es_needs){0};
+    for (ES_EACH(esdb_cut, cut, m->plan->cuts)) {
+        if (rc == 0 && es_plan_location_of(m->plan, cut->stream_id))
+            rc = hold_for_snapshot(m, cut, err);
+        if (rc == 0 && may_strand_states(m, cut) &&
+            (m->expects_archive || es_plan_location_of(m->plan, cut->stream_id)))
+            rc = hold_for(m, ES_NEEDS_OF_STATES, cut, err);
+    }
+    return rc;
 }
 
 /* ---- plans ---- */
@@ -219,6 +279,7 @@ static int load(struct maker *m, struct esdb_error *err) {
 
 static void release(struct maker *m) {
     es_holds_release(&m->holds);
+    es_needs_release(&m->needs);
     es_policies_release(&m->policies);
     es_log_streams_release(&m->logs);
     es_time_cache_release(&m->times);
@@ -415,9 +476,11 @@ static int make_plan(esdb *db, const struct esdb_retention *r, bool by_size, esd
         rc = plan_links(&m, err);
     if (rc == 0)
         rc = has_only_names(r) ? plan_given(&m, err) : plan_unexpired(&m, err);
-    release(&m);
-    if (rc == 0)
+    if (rc == 0) {
         es_plan_complete(p);
+        rc = hold_for_states(&m, err);
+    }
+    release(&m);
     if (rc == 0 && r->with_bytes)
         rc = es_cuts_measure(db, cuts_of(p), count_of(p), err);
     if (rc < 0) {
@@ -441,7 +504,8 @@ int es_plan_make_for_size(esdb *db, const struct esdb_retention *r, const struct
                                        .keep = 0,
                                        .without_snapshot = r->without_snapshot,
                                        .ignore_subscriptions = r->ignore_subscriptions,
-                                       .require_snapshot = r->require_snapshot};
+                                       .require_snapshot = r->require_snapshot,
+                                       .to_directory = r->to_directory};
     assert(count > 0); /* none would mean all streams */
     return make_plan(db, &all, true, out, err);
 }
@@ -451,6 +515,7 @@ void esdb_plan_close(esdb_plan *p) {
         return;
     es_buffer_release(&p->cuts);
     es_buffer_release(&p->names);
+    es_pool_release(&p->holders);
     es_holds_release(&p->holds);
     es_archive_policies_release(&p->archive_policies);
     es_last_locations_release(&p->last_locations);
@@ -492,6 +557,7 @@ static int look_again(struct maker *m, struct esdb_cut *cut, struct esdb_error *
     if (rc < 0)
         return es_pass_on(err, rc, &gone);
     cut->held = ESDB_HELD_NOT;
+    cut->holder = FMT_TEXT("");
     bool changed = s.first_version < cut->from; /* undeleted since: older events would be removed, too */
     if (s.first_version > cut->from && (rc = deleted_since(m, cut, &changed, err)) < 0)
         return rc;
@@ -543,16 +609,18 @@ int esdb_plan_apply(esdb *db, esdb_plan *p, struct esdb_error *err) {
     uint64_t events = 0;
     struct esdb_span span = {.op = "scavenge", .store = db->path};
     esdb_span_start(&span);
+    p->r.to_directory = false; /* only the actual locations count from here on */
     int rc = t ? es_plan_check_current(db, p, err) : es_fail(err, -ENOMEM, "%s", db->path);
     if (rc == 0)
         rc = load(&m, err);
     for (size_t i = 0; rc == 0 && i < count_of(p); i++)
         rc = look_again(&m, &cuts_of(p)[i], err);
     if (rc == 0)
+        rc = hold_for_states(&m, err);
+    if (rc == 0)
         rc = es_plan_write_archives(db, p, &refusal, err);
-    for (size_t i = 0; rc == 0 && i < count_of(p); i++) /* that can take hours: a snapshot may be gone */
-        if (es_plan_location_of(p, cuts_of(p)[i].stream_id))
-            rc = hold_for_snapshot(&m, &cuts_of(p)[i], err);
+    if (rc == 0)
+        rc = hold_back_after_archiving(&m, err);
     if (rc == 0)
         rc = truncate_all(db, p, t, &events, err);
     if (rc == 0)

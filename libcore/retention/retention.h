@@ -57,9 +57,10 @@ struct esdb_plan {
     uint64_t made_time_us;     /* es_bookmark_time() of that */
     struct es_buffer cuts;     /* struct esdb_cut; texts point into `names` */
     struct es_buffer names;
-    struct es_holds holds; /* loaded by the last esdb_plan_apply; cuts point to its names */
-    bool by_policy;        /* no rule was given, so policies apply */
-    bool by_size;          /* size limits have decided on cuts, or taken part in that */
+    struct es_holds holds;  /* loaded by the last esdb_plan_apply; cuts point to its names */
+    struct es_pool holders; /* the names of the saved states that hold cuts back */
+    bool by_policy;         /* no rule was given, so policies apply */
+    bool by_size;           /* size limits have decided on cuts, or taken part in that */
 
     /* plan_archives.c */
     esdb_archive *archive; /* borrowed; NULL: none */
@@ -78,6 +79,9 @@ esdb_plan *es_plan_new(esdb *db);
 /* Copies a cut and its texts, which are usable after es_plan_complete. 0 or -ENOMEM. */
 int es_plan_add(esdb_plan *p, const struct esdb_cut *cut);
 void es_plan_complete(esdb_plan *p);
+
+/* Returns what a cut takes from readers, after es_plan_load_locations(). */
+struct es_loss es_plan_loss_of(const esdb_plan *p, const struct esdb_cut *cut);
 
 /* Plans to remove all events of the streams that match the patterns of size limits, as far as the options of `r` for
  * snapshots and subscriptions allow it. */

@@ -23,6 +23,13 @@ struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata) {
     return id;
 }
 
+struct esdb_text es_snapshot_kind_name(const struct es_snapshot_identity *id) {
+    if (id->saver != ES_SAVER_FOLD)
+        return fmt_text(id->saver == ES_SAVER_AGGREGATE ? ES_KIND_OF_AGGREGATES : ES_KIND_OF_PROGRAMS);
+    const bool is_string = id->fold.len > 2 && *id->fold.at == '"';
+    return is_string ? (struct esdb_text){id->fold.at + 1, id->fold.len - 2} : id->fold;
+}
+
 bool es_snapshot_is_programs(void *unused, const struct es_snapshot_identity *id) {
     (void)unused;
     return id->saver != ES_SAVER_FOLD;

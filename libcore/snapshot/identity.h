@@ -30,6 +30,11 @@ struct es_snapshot_identity {
 
 struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata);
 
+/* Returns what users call the kind of a snapshot: the signature of its fold, or one of these words. It points into the metadata. */
+#define ES_KIND_OF_AGGREGATES "aggregate"
+#define ES_KIND_OF_PROGRAMS "program"
+struct esdb_text es_snapshot_kind_name(const struct es_snapshot_identity *id);
+
 /* Says whether a snapshot is wanted. */
 typedef bool es_snapshot_filter_fn(void *context, const struct es_snapshot_identity *id);
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "format/system_streams.h"
 #include "format/text/compare.h"
 #include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
@@ -43,12 +44,27 @@ static int fits_schemas(struct es_snapshot_kinds *k, const struct es_snapshot_id
     return es_snapshot_schemas_are_unchanged(k->schemas, id->schemas);
 }
 
+static struct es_snapshot_kind kind_of(const struct es_snapshot_identity *id, uint64_t saved_us) {
+    return (struct es_snapshot_kind){.fold = id->fold.at ? id->fold : FMT_TEXT(""),
+                                     .is_aggregate = id->saver == ES_SAVER_AGGREGATE,
+                                     .saved_us = saved_us};
+}
+
+/* The record no longer counts if the kind has since saved, or was replaced. */
+static int add_discarded(struct es_snapshot_kinds *k, const struct esdb_event *e, const struct fmt_snapshot *s,
+                         struct esdb_error *err) {
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
+    struct es_snapshot_kind kind = kind_of(&id, s->saved_us);
+    kind.discarded = (struct es_snapshot_place){s->version + 1, e->version, e->position};
+    kind.is_discard_noted = true;
+    return add_kind(k, kind) < 0 ? es_fail(err, -ENOMEM, "snapshots") : 0;
+}
+
 static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e, const struct fmt_snapshot *s,
                         struct esdb_error *err) {
     const struct es_snapshot_place place = {s->version + 1, e->version, e->position};
     const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
-    const struct es_snapshot_kind own = {.fold = id.fold.at ? id.fold : FMT_TEXT(""),
-                                         .is_aggregate = id.saver == ES_SAVER_AGGREGATE};
+    const struct es_snapshot_kind own = kind_of(&id, e->epoch_us);
     int rc = add_kind(k, own);
     if (rc == 0 && id.replaces.at)
         rc = add_kind(k, (struct es_snapshot_kind){.fold = id.replaces, .is_replaced = true});
@@ -82,7 +98,8 @@ static bool is_later(struct es_snapshot_place a, struct es_snapshot_place b) {
 static void supersede_programs(struct es_snapshot_kinds *k) {
     struct es_snapshot_kind *programs = find(k, FMT_TEXT(""), false);
     const struct es_snapshot_kind *aggregates = find(k, FMT_TEXT(""), true);
-    if (programs && aggregates && is_later(aggregates->latest, programs->latest))
+    if (programs && aggregates && is_later(aggregates->latest, programs->latest) &&
+        is_later(aggregates->latest, programs->discarded))
         programs->is_replaced = true;
 }
 
@@ -95,8 +112,12 @@ int es_snapshot_kinds_collect(struct es_snapshot_kinds *k, struct es_snapshot_wa
     es_pool_release(&k->texts);
     k->begin = es_stream_begin(w->stream, &w->tombstones);
     k->first = w->tombstones.truncated_before;
+    w->gives_discarded = true;
     while ((rc = es_snapshot_walk_next(w, &e, &s, err)) == 0) {
-        rc = accept ? accept(context, &e, &s, err) : 1;
+        if (s.is_discarded)
+            rc = add_discarded(k, &e, &s, err);
+        else
+            rc = accept ? accept(context, &e, &s, err) : 1;
         if (rc == 1)
             rc = add_snapshot(k, &e, &s, err);
         if (rc < 0)
@@ -113,6 +134,59 @@ int es_snapshot_kinds_load(struct es_snapshot_kinds *k, struct esdb_text stream,
         rc = es_snapshot_kinds_collect(k, &w, NULL, NULL, err);
     es_snapshot_walk_release(&w);
     return rc;
+}
+
+/* `stored` is a kind as it would be without erasures. 0 or -ENOMEM. */
+static int compare_with_stored(struct es_snapshot_kinds *k, const struct es_snapshot_kind *stored) {
+    if (stored->is_replaced || stored->latest.end == 0 || stored->is_discard_noted)
+        return 0;
+    if (add_kind(k, (struct es_snapshot_kind){.fold = stored->fold, .is_aggregate = stored->is_aggregate}) < 0)
+        return -ENOMEM;
+    struct es_snapshot_kind *kind = find(k, stored->fold, stored->is_aggregate);
+    if (kind->latest.end > 0 && kind->latest.record >= stored->latest.record)
+        return 0;
+    kind->discarded = stored->latest;
+    kind->saved_us = stored->saved_us;
+    kind->is_replaced = false;
+    return 0;
+}
+
+static int add_unnoted(struct es_snapshot_kinds *k, struct esdb_text stream, struct esdb_error *err) {
+    struct es_snapshot_kinds stored = {.db = k->db, .as_of = UINT64_MAX};
+    struct es_snapshot_walk w;
+    int rc = es_snapshot_walk_init_with_stale(&w, k->db, stream, err);
+    if (rc == 0)
+        rc = es_snapshot_kinds_collect(&stored, &w, NULL, NULL, err);
+    for (ES_EACH(es_snapshot_kind, kind, stored.list))
+        if (rc == 0 && compare_with_stored(k, kind) < 0)
+            rc = es_fail(err, -ENOMEM, "snapshots");
+    es_snapshot_walk_release(&w);
+    es_snapshot_kinds_release(&stored);
+    return rc;
+}
+
+int es_snapshot_kinds_load_all(struct es_snapshot_kinds *k, struct esdb_text stream, struct esdb_error *err) {
+    struct es_snapshot_walk w;
+    assert(k->as_of == UINT64_MAX);
+    int rc = es_snapshot_walk_init(&w, k->db, stream, UINT64_MAX, err);
+    const bool may_have_stale = w.stream_version >= 0 && (w.tombstones.erased.len > 0 || fmt_is_link_stream(stream));
+    if (rc == 0)
+        rc = es_snapshot_kinds_collect(k, &w, NULL, NULL, err);
+    es_snapshot_walk_release(&w);
+    return rc == 0 && may_have_stale ? add_unnoted(k, stream, err) : rc;
+}
+
+struct esdb_text es_snapshot_name_of(const struct es_snapshot_kind *kind) {
+    const enum es_saver program = kind->is_aggregate ? ES_SAVER_AGGREGATE : ES_SAVER_UNNAMED;
+    return es_snapshot_kind_name(
+        &(struct es_snapshot_identity){.saver = kind->fold.len > 0 ? ES_SAVER_FOLD : program, .fold = kind->fold});
+}
+
+const struct es_snapshot_kind *es_snapshot_kinds_find(const struct es_snapshot_kinds *k, struct esdb_text name) {
+    for (ES_EACH(es_snapshot_kind, kind, k->list))
+        if (fmt_text_equal(es_snapshot_name_of(kind), name))
+            return kind;
+    return NULL;
 }
 
 void es_snapshot_kinds_release(struct es_snapshot_kinds *k) {

@@ -23,7 +23,11 @@ struct es_snapshot_kind {
     /* A program's snapshot that has since been saved for the version of `latest`, and the one of this kind that `latest` has
      * been saved over. Either may be how a user has removed data from the state. */
     struct es_snapshot_place correction, overwritten;
-    bool is_replaced; /* since it last saved one, another fold has taken its state over with --keep-state */
+    /* Its last snapshot, if an erasure has discarded that. `record` is where a compaction has noted it, or else its own. */
+    struct es_snapshot_place discarded;
+    bool is_discard_noted;
+    uint64_t saved_us; /* when it last saved one */
+    bool is_replaced;  /* since it last saved one, another fold has taken its state over with --keep-state */
 };
 
 /* Set `db` and `as_of`, and zero the rest. It serves one stream after another, and reads the schemas only once. */
@@ -41,11 +45,20 @@ void es_snapshot_kinds_release(struct es_snapshot_kinds *k);
 
 int es_snapshot_kinds_load(struct es_snapshot_kinds *k, struct esdb_text stream, struct esdb_error *err);
 
-/* The same among the remaining snapshots of a walk for which `accept` returns 1. It may also return 0 or an error. */
+/* The same, and also finds the discarded snapshots that no compaction has noted yet. as_of must be UINT64_MAX. */
+int es_snapshot_kinds_load_all(struct es_snapshot_kinds *k, struct esdb_text stream, struct esdb_error *err);
+
+/* As es_snapshot_kinds_load(), among the remaining snapshots of a walk for which `accept` returns 1. It may also return 0 or an error. */
 typedef int es_snapshot_accept_fn(const void *context, const struct esdb_event *e, const struct fmt_snapshot *s,
                                   struct esdb_error *err);
 int es_snapshot_kinds_collect(struct es_snapshot_kinds *k, struct es_snapshot_walk *w, es_snapshot_accept_fn *accept,
                               const void *context, struct esdb_error *err);
+
+/* As es_snapshot_kind_name(). */
+struct esdb_text es_snapshot_name_of(const struct es_snapshot_kind *kind);
+
+/* Returns the kind with this name, or NULL. */
+const struct es_snapshot_kind *es_snapshot_kinds_find(const struct es_snapshot_kinds *k, struct esdb_text name);
 
 /* Returns whether the first events are gone, so that no state can be computed without a snapshot. */
 static inline bool es_snapshot_kinds_lack_events(const struct es_snapshot_kinds *k) {

@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
 #include "libcore/query/hidden.h"
@@ -57,6 +58,8 @@ int es_snapshot_walk_init_with_stale(struct es_snapshot_walk *w, esdb *db, struc
 void es_snapshot_walk_release(struct es_snapshot_walk *w) {
     esdb_cursor_close(w->cursor);
     es_buffer_release(&w->deleted);
+    es_buffer_release(&w->deleted_kinds);
+    es_pool_release(&w->texts);
     w->cursor = NULL;
 }
 
@@ -94,6 +97,44 @@ static int next_record(struct es_snapshot_walk *w, struct esdb_event *e, struct 
     return rc == 0 && w->after_gap != UINT64_MAX && e->version < w->after_gap ? ESDB_END : rc;
 }
 
+static int skip_versions(struct es_snapshot_walk *w, uint64_t first, uint64_t last, struct esdb_error *err) {
+    const struct es_snapshot_range r = {first, last};
+    return es_buffer_add(&w->deleted, &r, sizeof r) < 0 ? es_fail(err, -ENOMEM, "%s", esdb_path(w->db)) : 0;
+}
+
+int es_snapshot_walk_skip_kind(struct es_snapshot_walk *w, struct esdb_text name, struct esdb_error *err) {
+    if (es_pool_keep(&w->texts, &name) < 0 || es_buffer_add(&w->deleted_kinds, &name, sizeof name) < 0)
+        return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
+    return 0;
+}
+
+/* Returns 1 if the kind of the record was not deleted, 0, or an error. A snapshot whose saver is unnamed has replaced the earlier ones
+ * of its version, perhaps to correct them, so they go with it. */
+static int has_live_kind(struct es_snapshot_walk *w, const struct fmt_snapshot *s, struct esdb_error *err) {
+    if (w->deleted_kinds.len == 0)
+        return 1;
+    const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
+    for (ES_EACH(esdb_text, name, w->deleted_kinds))
+        if (fmt_text_equal(*name, es_snapshot_kind_name(&id)))
+            return id.saver == ES_SAVER_UNNAMED && !s->deletes ? skip_versions(w, s->version, s->version, err) : 0;
+    return 1;
+}
+
+/* Returns 1 if the walk gives the record, 0, or an error. */
+static int take_record(struct es_snapshot_walk *w, const struct fmt_snapshot *s, struct esdb_error *err) {
+    if (s->deletes_kind) {
+        const struct es_snapshot_identity id = es_snapshot_identify(s->metadata);
+        return es_snapshot_walk_skip_kind(w, es_snapshot_kind_name(&id), err);
+    }
+    if (s->is_discarded) { /* no deletion of versions has meant it, since it is no snapshot */
+        const bool counts = !w->tombstones.closed && s->from == es_stream_begin(w->stream, &w->tombstones);
+        return w->gives_discarded && counts ? has_live_kind(w, s, err) : 0;
+    }
+    if (s->deletes)
+        return skip_versions(w, s->first, s->last, err);
+    return is_deleted(w, s->version, s->from) ? 0 : has_live_kind(w, s, err);
+}
+
 int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, struct fmt_snapshot *s,
                           struct esdb_error *err) {
     int rc;
@@ -105,13 +146,9 @@ int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, stru
             w->has_latest = s->has_latest;
             w->latest = s->latest;
         }
-        if (s->deletes) {
-            struct es_snapshot_range r = {s->first, s->last};
-            if (es_buffer_add(&w->deleted, &r, sizeof r) < 0)
-                return es_fail(err, -ENOMEM, "%s", esdb_path(w->db));
-        } else if (!is_deleted(w, s->version, s->from)) {
-            return 0;
-        }
+        rc = take_record(w, s, err);
+        if (rc != 0)
+            return rc < 0 ? rc : 0;
     }
     return rc;
 }

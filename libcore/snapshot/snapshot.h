@@ -3,7 +3,7 @@
 #define ES_SNAPSHOT_H
 
 #include "format/snapshot_record.h"
-#include "libcore/base/buffer.h"
+#include "libcore/base/pool.h"
 #include "libcore/index/tombstones.h"
 #include "libcore/snapshot/identity.h"
 
@@ -17,10 +17,14 @@ struct es_snapshot_walk {
     struct esdb_text stream; /* borrowed */
     esdb_cursor *cursor;     /* NULL: there are none */
     struct es_stream_tombstones tombstones;
-    struct es_buffer deleted; /* ranges, struct es_snapshot_range */
-    int64_t stream_version;   /* of the newest event in "$snapshot:STREAM"; -1: none */
-    uint64_t read_from;       /* of the last event that was read; at first stream_version + 1 */
-    uint64_t after_gap;       /* as from es_stream_after_gap(); UINT64_MAX: not needed yet */
+    struct es_buffer deleted;       /* ranges, struct es_snapshot_range */
+    struct es_buffer deleted_kinds; /* their names, struct esdb_text */
+    struct es_pool texts;
+    bool
+        gives_discarded; /* set by the caller: the records of kinds whose snapshots an erasure has discarded are returned too */
+    int64_t stream_version; /* of the newest event in "$snapshot:STREAM"; -1: none */
+    uint64_t read_from;     /* of the last event that was read; at first stream_version + 1 */
+    uint64_t after_gap;     /* as from es_stream_after_gap(); UINT64_MAX: not needed yet */
     bool begun;
     bool has_latest; /* the highest version that counts, as the newest event says. Known after the first step */
     uint64_t latest;
@@ -35,6 +39,9 @@ int es_snapshot_walk_init(struct es_snapshot_walk *w, esdb *db, struct esdb_text
 int es_snapshot_walk_init_with_stale(struct es_snapshot_walk *w, esdb *db, struct esdb_text stream,
                                      struct esdb_error *err);
 void es_snapshot_walk_release(struct es_snapshot_walk *w);
+
+/* Leaves out the remaining snapshots of the kind with this name, as a deletion does. */
+int es_snapshot_walk_skip_kind(struct es_snapshot_walk *w, struct esdb_text name, struct esdb_error *err);
 
 /* Returns the next snapshot and its event, valid until the next call. 0, ESDB_END, or an error. */
 int es_snapshot_walk_next(struct es_snapshot_walk *w, struct esdb_event *e, struct fmt_snapshot *s,

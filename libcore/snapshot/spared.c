@@ -5,26 +5,18 @@
 
 #include "libcore/base/each.h"
 
-/* An aggregate takes the latest snapshot of any program if it cannot continue from its own. */
-static bool is_loaded_as_aggregate(const struct es_snapshot_kinds *k, const struct es_snapshot_kind *kind) {
-    if (!kind->is_aggregate)
-        return false;
-    for (ES_EACH(es_snapshot_kind, other, k->list))
-        if (other->fold.len == 0 && other->latest.end > kind->latest.end)
-            return es_snapshot_is_followed(k, kind->latest);
-    return true;
-}
-
 int es_snapshots_spare(const struct es_snapshot_kinds *k, struct es_buffer *out) {
-    const bool lacks_events = es_snapshot_kinds_lack_events(k);
     for (ES_EACH(es_snapshot_kind, kind, k->list)) {
         const bool is_corrected = kind->correction.end > 0;
+        const struct es_snapshot_place note = {.record = kind->discarded.record};
         if (kind->is_replaced)
             continue;
-        if (is_loaded_as_aggregate(k, kind) || (lacks_events && es_snapshot_is_followed(k, kind->latest)))
+        if (kind->latest.end > 0)
             es_buffer_add(out, is_corrected ? &kind->correction : &kind->latest, sizeof kind->latest);
-        if (lacks_events && !is_corrected && es_snapshot_is_followed(k, kind->fitting))
+        if (!is_corrected && es_snapshot_is_followed(k, kind->fitting))
             es_buffer_add(out, &kind->fitting, sizeof kind->fitting);
+        if (kind->is_discard_noted)
+            es_buffer_add(out, &note, sizeof note);
     }
     return es_buffer_check(out);
 }

@@ -1,7 +1,7 @@
 /* spared.h: the snapshots that neither a pruning nor a policy removes.
  *
- * Once the first events of a stream are gone, these are the ones that matter (kinds.h), and the later ones that other schemas have
- * made, from which --keep-state continues. That of an aggregate is spared earlier too, because it holds the later events back.
+ * These are the latest of each kind, which is also the only sign that its reader exists, and the latest that fits the schemas if the
+ * remaining events follow it. So is the record of a kind whose snapshots an erasure has discarded.
  * A program's snapshot of the same version takes the place of a kind's own, which is how personal data is purged from a state. */
 #ifndef ES_SNAPSHOT_SPARED_H
 #define ES_SNAPSHOT_SPARED_H

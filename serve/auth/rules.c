@@ -147,13 +147,18 @@ static bool allow_link_operand(struct http_request *r, enum esdb_action action) 
     return action != ESDB_SNAPSHOT_WRITE || sv_allow_pattern(r, action, FMT_TEXT("*"));
 }
 
+/* A kind of snapshot is deleted from all streams that match a pattern. */
+static bool allow_operand(struct http_request *r, enum esdb_action action, const char *name) {
+    return (sv_parameter(r, "kind") ? sv_allow_pattern : sv_allow)(r, action, fmt_text(name));
+}
+
 static bool allow_operands(struct http_request *r, enum esdb_action action) {
     const char *name;
 
     if (sv_parameter(r, "link"))
         return allow_link_operand(r, action);
     for (size_t at = 0; (name = sv_next_parameter(r, "stream", &at)) != NULL;)
-        if (!sv_allow(r, action, fmt_text(name)))
+        if (!allow_operand(r, action, name))
             return false;
     return sv_parameter(r, "stream") || sv_allow_pattern(r, action, FMT_TEXT("*"));
 }
@@ -226,7 +231,7 @@ static bool allow_resource(struct http_request *r, const struct rule *rule, bool
     case STREAMS:
         return allow_streams(r, rule->action, name);
     case NAMES:
-        return name ? sv_allow(r, rule->action, fmt_text(name)) : allow_operands(r, rule->action);
+        return name ? allow_operand(r, rule->action, name) : allow_operands(r, rule->action);
     case NAME:
         return sv_allow(r, rule->action, fmt_text(name));
     case PATTERN:

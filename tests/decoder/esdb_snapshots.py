@@ -49,6 +49,12 @@ def life_of(events, stream):
     return life
 
 
+def kind_of(metadata):
+    """The name of the kind that this metadata identifies."""
+    said = members(metadata or "")
+    return said.get("fold", '"aggregate"' if "$aggregate" in said else '"program"')
+
+
 class Snapshot:
     """Parses a snapshot event; raises ValueError if it is not one."""
 
@@ -62,6 +68,7 @@ class Snapshot:
             self.first, self.last = number(said.get("first")), number(said.get("last"))
             if self.first is None or self.last is None:
                 raise ValueError
+            self.deleted_kind = said.get("kind") if self.first > self.last and said.get("kind", "").startswith("{") else None
             return
         self.version, self.size = number(said.get("version")), number(said.get("size"))
         self.since, self.metadata = number(said.get("from", "0")), said.get("metadata")
@@ -112,10 +119,14 @@ def count(events, stream):
             s = Snapshot(line, e)
         except ValueError:
             continue
-        if e["event_type"] == "$snapshot-deleted":
+        if e["event_type"] == "$snapshot-saved":
+            saved += [s] if s.since == deleted_before else []
+        elif s.deleted_kind:
+            kind = kind_of(s.deleted_kind)
+            replaced = {other.version: other.position for other in saved if kind == kind_of(other.metadata) == '"program"'}
+            saved = [other for other in saved if kind_of(other.metadata) != kind and other.position > replaced.get(other.version, -1)]
+        else:
             saved = [other for other in saved if not s.first <= other.version <= s.last]
-        elif s.since == deleted_before:
-            saved.append(s)
     return {s.version: s for s in saved if s.version >= deleted_before and not closed}
 
 

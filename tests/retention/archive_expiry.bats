@@ -215,9 +215,9 @@ files() {
     esdb-fold a --reduce '. + 1' --init 0 --save-snapshot
     events 4 a | esdb-append -q
     esdb-scavenge -q --archive --keep 1 --no-require-snapshot a
-    run -0 esdb-archive delete -q --before tomorrow --dry-run a
-    assert_output --partial '[affected-consumers]'
-    run -0 esdb-archive delete -q --before tomorrow a
+    run -9 esdb-archive delete -q --before now --dry-run a
+    assert_output --partial 'a: old archives are kept for the fold'
+    run -0 esdb-archive delete -q --before now --no-require-snapshot a
     assert_output --partial '[affected-consumers]'
 }
 

@@ -80,7 +80,7 @@ outlive_events() {
     total
     assert_empty_stderr scavenge --ignore-subscriptions --archive --keep 1 a
     put a 7 9
-    warns 'a: the projection total cannot go on' scavenge --ignore-subscriptions --archive --keep 1 a
+    assert_empty_stderr scavenge --ignore-subscriptions --archive --keep 1 a
     run -9 total --no-archive
     assert_equal "$(total)" 9
 }
@@ -92,14 +92,12 @@ outlive_events() {
         put $stream 3 6
         esdb-fold --save-snapshot $stream
     done
-    assert_empty_stderr esdb-scavenge --archive --keep 4 'a*'
-    warns 'a1 and other streams: the fold "jq .*" could no longer' esdb-scavenge --archive --keep 3 'a*' --dry-run
+    assert_empty_stderr scavenge --keep 4 'a*'
+    warns 'a1 and other streams: the fold "jq .*" could no longer' scavenge --keep 3 'a*' --dry-run
     count --save-snapshot a2
-    warns 'a1: the fold "jq .*" can no longer .* version 1 ' esdb-scavenge --archive --keep 3 'a*'
-    assert_empty_stderr esdb-scavenge --archive --keep 2 'a*'
-    run -9 count --no-archive a1
-    count --save-snapshot a1
-    assert_equal "$(count --no-archive a1)" 6
+    warns 'a1: the fold "jq .*" can no longer .* version 2 ' scavenge --keep 3 'a*'
+    assert_empty_stderr esdb-scavenge --keep 2 'a*'
+    run -9 count a1
 }
 
 @test "a truncation by hand names a fold that it leaves behind" {

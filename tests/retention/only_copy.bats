@@ -67,21 +67,6 @@ outlive_events() {
     assert_equal "$(saved_versions a)" '13 13'
 }
 
-@test "a policy removes the snapshot of a former fold while all events exist, so their later removal is silent" {
-    put a 1 10
-    seeded --save-snapshot a
-    put a 11 11
-    plain --save-snapshot a
-    esdb-stream set --max-count 1 '$snapshot:a'
-    esdb-stream set --max-count 11 a
-    seal
-    assert_silent esdb-scavenge -q
-    assert_equal "$(saved_versions a)" 10
-    put a 12 30
-    plain --save-snapshot a
-    assert_silent esdb-scavenge -q
-}
-
 @test "a pruning and a policy spare an aggregate's snapshot that another program's has followed" {
     put a 1 3
     aggregate a
@@ -92,7 +77,8 @@ outlive_events() {
     seal
     esdb-scavenge -q
     assert_equal "$(esdb-snapshot load --at 2 a)" 3
-    warns 'a: a program can no longer continue from its snapshot of version 2' esdb-scavenge -q --keep 0 a
+    run -9 esdb-scavenge -q --keep 0 a
+    assert_output --partial 'a: events are kept for a program that loads the stream as an aggregate'
 }
 
 @test "a kind that another has replaced is neither warned of nor spared, unless it saves again" {
@@ -103,7 +89,8 @@ outlive_events() {
     assert_empty_stderr esdb-scavenge --dry-run --keep 0 a
     assert_equal "$(esdb-snapshot prune --keep 1 a | jq .deleted)" 1
     echo 1 | esdb-snapshot save -q --version 2 -m fold=old a
-    warns 'a: the fold "old" could no longer continue' esdb-scavenge --dry-run --keep 0 a
+    run -9 esdb-scavenge --dry-run --keep 0 a
+    assert_output --partial 'a: events are kept for the fold "old"'
 }
 
 # purge OPTION...: follows esdb-scavenge(1) to remove personal data from the state of the fold, which is given by $fold.
@@ -243,12 +230,14 @@ purge() {
     warns 'a: a program cannot go on, because its snapshot was made with other schemas' esdb-schema unregister T
 }
 
-@test "a scavenge and its dry run warn if they rely on a snapshot that was made with other schemas" {
+@test "a scavenge relies on a snapshot that was made with other schemas only if it is told to, and then warns" {
     put a 1 3
     upcasting --save-snapshot a
     assert_empty_stderr esdb-schema register T --version 2 --step-jq 1=.
-    warns 'a: the fold "tagged upcast" could not go on .* other schemas; let it save' esdb-scavenge --dry-run --keep 1 a
-    warns 'a: the fold "tagged upcast" cannot go on .* other schemas.*--keep-state' esdb-scavenge --keep 1 a
+    warns 'a: the fold "tagged upcast" could not go on .* other schemas; let it save' scavenge --dry-run --keep 1 a
+    run -9 esdb-scavenge --keep 1 a
+    assert_equal "$(upcasting a)" '{"n":3}'
+    warns 'a: the fold "tagged upcast" cannot go on .* other schemas.*--keep-state' scavenge --keep 1 a
 }
 
 @test "an undeletion names the states that it cannot bring back, and a deletion is silent" {
@@ -344,7 +333,7 @@ purge() {
     seeded --save-snapshot a
     run_split esdb-scavenge -q --keep 2 a
     assert_equal "$status" 9
-    assert_regex "$stderr" '^esdb-scavenge: a: events are kept for the older snapshot of a program that loads the stream as an aggregate;[^(]*$'
+    assert_regex "$stderr" '^esdb-scavenge: a: events are kept for a program that loads the stream as an aggregate.*--kind aggregate a$'
     assert_equal "$(aggregate a)" 10
     assert_silent esdb-scavenge -q --keep 2 a
 }

@@ -254,13 +254,14 @@ put() {
     assert_output '{"stream_id":"a","version":2,"events":2,"state":{"n":102}}'
 }
 
-@test "retention warns once when a fold's snapshot lets it pass that of a program" {
+@test "retention warns once when it is told to pass the snapshot of a program" {
     put a '{"n":1}' '{"n":2}' '{"n":3}' '{"n":4}'
     esdb-snapshot save -q --version 0 a <<<'[1]'
     esdb-fold --no-snapshot --save-snapshot a
-    run_split esdb-scavenge -q --keep 2 a
+    run -9 esdb-scavenge -q --keep 2 a
+    run_split esdb-scavenge -q --no-require-snapshot --keep 2 a
     assert_success
-    assert_regex "$stderr" "a program can no longer continue from its snapshot of version 0"
+    assert_regex "$stderr" "a program can no longer continue without the removed events from version 1 on"
     run esdb-scavenge -q --keep 1 a
     assert_success
     assert_output ''

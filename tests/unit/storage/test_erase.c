@@ -252,7 +252,8 @@ static void only_states_that_cannot_go_on_from_the_log_need_archives(void **stat
     assert_int_equal(needs_of_archive(&x, 2, 3), ES_NEED_SNAPSHOT);
     assert_done(esdb_event_erase(x.s.db, test_text("e3"), none, NULL, &x.err), &x.err);
     assert_done(compact(&x), &x.err);
-    assert_int_equal(needs_of_archive(&x, 0, 2), ES_NEED_SNAPSHOT | ES_NEED_REBUILD);
+    assert_int_equal(needs_of_archive(&x, 0, 2), ES_NEED_REBUILD);
+    assert_int_equal(needs_of_archive(&x, 2, 3), ES_NEED_SNAPSHOT | ES_NEED_REBUILD);
     test_store_close(&x.s);
 }
 
