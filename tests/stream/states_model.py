@@ -2,7 +2,8 @@
 """Saved states that are the only copy, under changes in random order.
 
 Two folds and a Python aggregate save snapshots of two streams, and a projection reads both. Each state lists the events in it. A state
-that could be computed before a step must still be computed after it, and equal the model's, unless that step has named it. The model
+that could be computed before a step must still be computed after it, and equal the model's, unless that step has named it. A removal
+may do so only with an option that accepts the loss; otherwise it keeps the events, or refuses and changes nothing. The model
 follows the advice that the tools print, and no file may keep erased data."""
 
 import argparse
@@ -195,12 +196,13 @@ class World:
     def give_up_removed(self):
         self.model.given_up |= {name for events in self.model.events.values() for name in events} - self.remaining()
 
-    def check_projection(self, said):
+    def check_projection(self, said, has_deleted=False):
         refusal = self.project()
         if not refusal:
             return
         # A deletion names no projection, and its refusal changes nothing.
-        if 'projection total cannot go on' not in said and 'after a stream was deleted' not in refusal:
+        is_by_deletion = 'after a stream was deleted' in refusal or has_deleted and 'deleted with their archives' in refusal
+        if 'projection total cannot go on' not in said and not is_by_deletion:
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
             refusal = self.project('--keep-state')
@@ -216,6 +218,35 @@ class World:
             for saver in self.savers:
                 self.check_saver(saver, stream, result.stderr, excused)
         self.check_projection(result.stderr)
+
+    def last_position(self):
+        return json.loads(self.call('esdb-read', '--all', '--system', '-r', '-n', '1', is_step=False).stdout)['position']
+
+    def check_removal(self, streams=STREAMS, excused=()):
+        """No warning excuses a loss."""
+        self.check(subprocess.CompletedProcess((), 0, '', ''), streams, excused)
+
+    def remove_by_hand(self, *command):
+        """Returns whether the command was carried out."""
+        position = self.last_position()
+        if self.call(*command, statuses=(0, 9)).returncode == 0:
+            return True
+        if self.last_position() != position:
+            raise Fault('a refusal has changed the store')
+        return False
+
+    def delete_former_kinds(self, said):
+        in_use = {AGGREGATE, *(kind_of(self.tools, fold, self.model.edits[fold]) for fold in self.folds)}
+        for command in map(shlex.split, re.findall(r'run: (esdb-snapshot delete .*)', said)):
+            if command[command.index('--kind') + 1] not in in_use:
+                self.call(*command)
+
+    def save_unsaved(self):
+        """Returns the states of which the store still has no trace."""
+        for saver, stream in sorted(self.unsaved()):
+            if self.exists(stream):
+                self.save_one(saver, stream)
+        return self.unsaved()
 
     def unsaved(self):
         return {(saver, stream) for saver in self.savers for stream in STREAMS} - self.model.saved
@@ -255,16 +286,16 @@ class World:
                 self.save_one(saver, stream)
 
     def scavenge(self):
-        for saver, stream in sorted(self.unsaved()):
-            if self.exists(stream):
-                self.save_one(saver, stream)
-        excused = self.unsaved()
+        excused = self.save_unsaved()
         if self.random.random() < 0.7:  # policies for snapshots act on sealed segments
             self.call('esdb-append', '-q', '--batch', '1', 'filler', stdin=FILLER * 3)
         rule = ['--keep', str(self.random.randint(0, 4)), 'item-*'] if self.random.random() < 0.7 else []
         if rule and self.archives:
             rule.append('--archive')
-        self.check(self.call('esdb-scavenge', '-q', '--allow-kept', '--require-snapshot', *rule), excused=excused)
+        self.delete_former_kinds(self.call('esdb-scavenge', '-q', '--allow-kept', '--require-snapshot', *rule).stderr)
+        if '--archive' in rule and self.serial % 2 and os.path.isdir(f'{self.store}/archive'):
+            self.delete_former_kinds(self.call('esdb-archive', 'delete', '-q', '--before', 'now', 'item-*', statuses=(0, 9)).stderr)
+        self.check_removal(excused=excused)
 
     def set_policy(self):
         self.call('esdb-stream', 'set', '--max-count', str(self.random.randint(1, 3)),
@@ -272,7 +303,17 @@ class World:
 
     def prune(self):
         stream = self.pick_stream()
-        self.check(self.call('esdb-snapshot', 'prune', '--keep', str(self.random.randint(1, 2)), stream), [stream])
+        self.call('esdb-snapshot', 'prune', '--keep', str(self.random.randint(1, 2)), stream)
+        self.check_removal([stream])
+        if self.serial % 3 == 0:
+            self.truncate(stream)
+
+    def truncate(self, stream):
+        excused = self.save_unsaved()
+        version = int(self.call('esdb-stream', 'version', stream, is_step=False).stdout)
+        if not self.model.deleted[stream]:  # it would also destroy the deleted events, which an undeletion expects
+            self.remove_by_hand('esdb-stream', 'truncate', stream, '--before', str(version))
+            self.check_removal([stream], excused)
 
     def delete_snapshot(self):
         stream = self.pick_stream()
@@ -309,7 +350,7 @@ class World:
             self.model.schema_version + 1, 2)
         saved = set(self.model.saved)
         self.check(self.call('esdb-schema', *(['register', 'Sold', '--version', str(version)] if version else ['unregister', 'Sold'])))
-        self.model.saved |= saved - self.model.lost  # a scavenge must warn before it relies on these
+        self.model.saved |= saved - self.model.lost  # a scavenge must not rely on these
 
     def delete(self):
         stream = self.pick_stream()
@@ -322,12 +363,12 @@ class World:
         self.model.saved -= {(saver, stream) for saver in self.savers}
         self.model.lost -= {(saver, stream) for saver in self.savers}
         if is_noticed:
-            self.check_projection('')
+            self.check_projection('', has_deleted=True)
         if self.random.random() < 0.5:
             self.model.saved, self.model.lost = saved, lost
             self.undelete(stream)
         else:
-            self.check_projection('')
+            self.check_projection('', has_deleted=True)
 
     def undelete(self, stream=None):
         stream = stream or self.random.choice(STREAMS)
@@ -339,17 +380,23 @@ class World:
         names = sorted(self.remaining())
         if names:
             name = self.random.choice(names[-6:])
+            command = 'esdb-scavenge', '-q', '--erase', name[2:]
+            saved, excused = set(self.model.saved), self.unsaved()
+            is_done = self.remove_by_hand(*command)
             self.erased.add(name)
-            self.check(self.call('esdb-scavenge', '-q', '--no-require-snapshot', '--erase', name[2:]))
+            if is_done:
+                self.check_removal(excused=excused)
+            else:
+                self.check(self.call(*command, '--no-require-snapshot'), excused=excused)
+            self.model.saved |= saved - self.model.lost  # these hold their events, although their snapshots may be gone
             self.check_files()
 
     def restore(self):
         """Remembers a position, or goes back to it."""
         if not self.mark:
             self.check_projection('')
-            last = json.loads(self.call('esdb-read', '--all', '--system', '-r', '-n', '1', is_step=False).stdout)
-            self.mark, self.discarded = (last['position'], copy.deepcopy(self.model)), set()
-            self.history.append(f'# position {last["position"]}')
+            self.mark, self.discarded = (self.last_position(), copy.deepcopy(self.model)), set()
+            self.history.append(f'# position {self.mark[0]}')
             return
         (position, model), self.mark = self.mark, None
         backup, restored = f'{self.store}.{position}', f'{self.store}+'
