@@ -196,8 +196,8 @@ struct esdb_consent {
 
     /* The only copies of saved states that hold nothing which must be erased. They go on unchanged. */
     bool keeps_all_states;
-    const struct esdb_text
-        *kept_states; /* each is a projection's name, STREAM:KIND for snapshots, or KIND for all streams */
+    /* Each is a projection's name, STREAM:KIND for snapshots, or KIND for all streams. */
+    const struct esdb_text *kept_states;
     size_t kept_state_count;
 };
 

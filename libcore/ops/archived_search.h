@@ -8,8 +8,8 @@
 struct es_archived_search {
     esdb *db;
     struct esdb_query query;
-    int (*open)(esdb *db, esdb_archive **out,
-                struct esdb_error *err); /* called only if the range has archived events */
+    /* It is called only if the range has archived events. */
+    int (*open)(esdb *db, esdb_archive **out, struct esdb_error *err);
 
     esdb_archive *archives;
     esdb_cursor *empty;

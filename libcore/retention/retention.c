@@ -128,15 +128,18 @@ static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
     return false;
 }
 
-/* Finds out whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs. */
-static int may_be_log(struct maker *m, struct esdb_text stream, bool *is_log, struct esdb_error *err) {
+/* Finds out whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs.
+ * Similar streams count only if the events would be destroyed. */
+static int may_be_log(struct maker *m, struct esdb_text stream, bool is_destroyed, bool *is_log,
+                      struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(&m->policies, stream);
     const bool is_limited = has_size_limit(m, stream);
     *is_log = false;
     if (m->r->require_snapshot || !(p || is_limited))
         return 0;
     const bool may_presume = is_limited || m->policies.for_logs.at[p - m->policies.all];
-    return es_log_streams_include(&m->logs, stream, may_presume, is_log, err);
+    *is_log = may_presume && !is_destroyed;
+    return *is_log ? 0 : es_log_streams_include(&m->logs, stream, may_presume, is_log, err);
 }
 
 /* Lets a cut end before a version. If that is not after its start, it is empty. */
@@ -189,6 +192,12 @@ static bool may_strand_states(const struct maker *m, const struct esdb_cut *cut)
     return !m->r->without_snapshot && cut->before > cut->from && es_is_data_stream(cut->stream_id);
 }
 
+static int hold_for_states_of(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
+    bool is_log;
+    const int rc = may_be_log(m, cut->stream_id, es_plan_loss_of(m->plan, cut).kind == ES_LOSS_REMOVAL, &is_log, err);
+    return rc == 0 ? hold_for(m, ES_NEEDS_OF_STATES | (is_log ? 0 : ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
+}
+
 /* Keeps the events without which a kind of snapshot or a projection could not go on. That depends on where the cuts are archived, so it
  * comes after the other holds of all cuts. */
 static int hold_for_states(struct maker *m, struct esdb_error *err) {
@@ -200,7 +209,7 @@ static int hold_for_states(struct maker *m, struct esdb_error *err) {
         rc = has_locations ? 0 : es_plan_load_locations(m->db, m->plan, err);
         has_locations = true;
         if (rc == 0)
-            rc = hold_for(m, ES_NEEDS_OF_STATES, cut, err);
+            rc = hold_for_states_of(m, cut, err);
     }
     return rc;
 }
@@ -210,7 +219,7 @@ static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_
     bool is_log;
     if (m->r->without_snapshot)
         return 0;
-    const int rc = may_be_log(m, cut->stream_id, &is_log, err);
+    const int rc = may_be_log(m, cut->stream_id, false, &is_log, err);
     return rc == 0 ? hold_for(m, ES_NEED_NEWER_SNAPSHOT | (is_log ? 0 : ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
 }
 
@@ -230,7 +239,7 @@ static int hold_back_after_archiving(struct maker *m, struct esdb_error *err) {
             rc = hold_for_snapshot(m, cut, err);
         if (rc == 0 && may_strand_states(m, cut) &&
             (m->expects_archive || es_plan_location_of(m->plan, cut->stream_id)))
-            rc = hold_for(m, ES_NEEDS_OF_STATES, cut, err);
+            rc = hold_for_states_of(m, cut, err);
     }
     return rc;
 }

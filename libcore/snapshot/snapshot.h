@@ -20,8 +20,7 @@ struct es_snapshot_walk {
     struct es_buffer deleted;       /* ranges, struct es_snapshot_range */
     struct es_buffer deleted_kinds; /* their names, struct esdb_text */
     struct es_pool texts;
-    bool
-        gives_discarded; /* set by the caller: the records of kinds whose snapshots an erasure has discarded are returned too */
+    bool gives_discarded;   /* set by the caller: notes of kinds that an erasure has discarded are returned too */
     int64_t stream_version; /* of the newest event in "$snapshot:STREAM"; -1: none */
     uint64_t read_from;     /* of the last event that was read; at first stream_version + 1 */
     uint64_t after_gap;     /* as from es_stream_after_gap(); UINT64_MAX: not needed yet */

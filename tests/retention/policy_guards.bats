@@ -42,6 +42,14 @@ follow_advice() { eval "$(grep -o 'esdb-stream set .*--no-require-snapshot .*' <
     assert_line '{"pattern":"item-*","max_count":2,"require_snapshot":false}'
 }
 
+@test "a stream without a snapshot keeps no events that go to a directory" {
+    esdb-stream set --max-count 1 --archive 'item-*'
+    three item-busy item-quiet
+    save item-busy
+    assert_silent esdb-scavenge -q
+    assert_equal "$(left item-quiet) $(esdb-fold item-quiet)" '1 {"n":3}'
+}
+
 @test "under *, logs keep expiring beside streams with snapshots, and the advice covers only similar names" {
     esdb-stream set --max-count 1 '*'
     three order-1 orders-log syslog
