@@ -14,8 +14,7 @@ static const struct es_option options[] = {
     {0, "before", "TIME", "delete: the archives of STREAMs that end before TIME, such as -365d", .actions = "delete",
      .other_names = "--older-than"},
     {0, "dry-run", NULL, "delete --before: only list the archives", .actions = "delete"},
-    {0, "no-require-snapshot", NULL, "delete --before: also the archives that a saved state needs",
-     .actions = "delete"},
+    {0, "no-require-snapshot", NULL, "delete: also the archives that a saved state needs", .actions = "delete"},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
@@ -142,8 +141,9 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         check_delete_old(r, args->operands + 1, count);
         return;
     }
-    if (r->dry_run || r->gives_up_states)
-        cmd_usage_error("--%s needs --before", r->dry_run ? "dry-run" : "no-require-snapshot");
+    if (r->dry_run)
+        cmd_usage_error("--dry-run needs --before");
+    cmd_refuse_both("lost", "no-require-snapshot");
     if (r->json && (r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
     cmd_refuse_both("json", "output");

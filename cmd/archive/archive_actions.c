@@ -15,6 +15,7 @@
 #include "libcore/archive/cursor/archive_read.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/ops/scanning.h"
+#include "libcore/retention/needed_archives.h"
 
 void cmd_archive_print_key(const char *key, struct esdb_text stream, uint64_t from, uint64_t to) {
     struct es_buffer *b = cmd_record();
@@ -354,7 +355,7 @@ static bool is_named_by_policy(esdb *db, const esdb_archive *holder, const char 
 }
 
 /* Deletes the first copy only, since another one may be the reason why the user can spare it. */
-static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esdb_error *err) {
+static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, bool gives_up_states, struct esdb_error *err) {
     struct es_archive_member *m;
     esdb_archive *holder, *writer = NULL;
     int rc = es_archive_holder(a, key, &holder, err);
@@ -372,7 +373,7 @@ static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, struct esd
                        key, ES_SHELL_WORD(where));
     rc = es_archive_open_checked(db, kind == ES_LOCATION_OWN ? NULL : where, ESDB_APPEND, &writer, err);
     if (rc == 0)
-        rc = esdb_archive_delete(writer, key, err);
+        rc = es_archive_delete_by_hand(writer, key, gives_up_states, err);
     esdb_archive_close(writer);
     for (size_t i = 0; rc == 0 && (m = es_archive_member_at(a, i)); i++)
         if (m->location->kind == ES_LOCATION_POLICY && es_archive_member_open(a, m) &&
@@ -399,7 +400,8 @@ int cmd_archive_relocate(const struct cmd_archive_request *r, const char *from, 
 static int delete_one(esdb *db, esdb_archive *a, const struct cmd_archive_request *r, const char *key,
                       struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = r->archive ? esdb_archive_delete(a, key, err) : delete_unnamed(db, a, key, err);
+    int rc = r->archive ? es_archive_delete_by_hand(a, key, r->gives_up_states, err)
+                        : delete_unnamed(db, a, key, r->gives_up_states, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     rc = give_up_key(db, key, false, &why);

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_evidence.h"
@@ -12,6 +14,7 @@
 #include "libcore/files/known_place.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/one_event.h"
 #include "libcore/store/archive_expired_ranges.h"
 #include "libcore/stream/origin.h"
 
@@ -136,26 +139,51 @@ static int cover_own_folder(esdb *db, struct es_coverage *c, struct esdb_error *
     return rc;
 }
 
+static int load(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err) {
+    struct es_stream_filter streams;
+    int rc = es_stream_filter_init(&streams, q, err);
+    if (rc != 0)
+        return rc;
+    rc = es_archive_entries(x->location, &streams, &x->entries, &x->entry_count, err);
+    es_stream_filter_release(&streams);
+    return rc == 0 ? es_archive_rules_load(x->location->db, &x->rules, err) : rc;
+}
+
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err) {
     esdb_archive *a = x->location;
-    struct es_stream_filter streams;
     x->is_in_store = es_archive_is_in_store(a);
     if (!a->own && !a->command && a->dir < 0)
         return es_fail(err, ESDB_ENOTFOUND, "%s: no such archive directory", a->where);
     int rc = x->may_be_empty ? 0 : es_archive_check_vanished(a, err);
     if (rc == 0)
-        rc = es_stream_filter_init(&streams, q, err);
-    if (rc != 0)
-        return rc;
-    rc = es_archive_entries(a, &streams, &x->entries, &x->entry_count, err);
-    es_stream_filter_release(&streams);
-    if (rc == 0)
-        rc = es_archive_rules_load(a->db, &x->rules, err);
+        rc = load(x, q, err);
     if (rc == 0 && x->follows_policies)
         rc = es_archive_policies_load(a->db, &x->policies, err);
     if (rc == 0)
         rc = judge_all(x, err);
     return rc == 0 ? check_successors(x, err) : rc;
+}
+
+int es_expiry_plan_one(struct es_expiry *x, const struct es_archive_entry *wanted, struct esdb_error *err) {
+    const struct esdb_text stream = ES_ARCHIVE_STREAM(wanted);
+    const struct esdb_query q = es_stream_query(&stream, 0);
+    struct es_stream_tombstones tombstones;
+    struct esdb_archive_info info;
+    struct esdb_error why = {0};
+    int rc = esdb_archive_verify(x->location, wanted->key, &info, &why);
+    if (rc != 0 || !info.own)
+        return rc == ESDB_ECORRUPT || rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    if ((rc = load(x, &q, err)) != 0 || !has_left_log(x, stream, wanted->from))
+        return rc;
+    es_tombstones_find(x->rules.tombstones, stream, &tombstones);
+    for (struct es_archive_entry *e = x->entries; e < x->entries + x->entry_count; e++) {
+        const struct es_old_archive old = {.entry = e};
+        if (strcmp(e->key, wanted->key) != 0)
+            continue;
+        e->to = MIN(e->to, tombstones.truncated_before - 1);
+        return es_buffer_add(&x->old, &old, sizeof old) < 0 ? es_fail(err, -ENOMEM, "archives") : 0;
+    }
+    return 0;
 }
 
 void es_expiry_release(struct es_expiry *x) {
@@ -265,9 +293,12 @@ static int find_remaining(const struct es_expiry *x, struct es_evidence *remaini
 
 int es_expiry_excuse_copies(struct es_expiry *x, struct esdb_error *err) {
     struct es_evidence remaining = {0};
+    esdb_archive *a = x->location;
+    const bool records_moves = x->is_named && es_archive_is_in_store(a) && !a->db->settings.replicated;
     int rc = find_remaining(x, &remaining, err);
     if (rc == 0)
-        rc = es_evidence_gather_moved_out(&remaining, x->location, &x->rules, NULL, err);
+        rc = records_moves ? es_evidence_gather_elsewhere(&remaining, a->db, a->where, NULL, err)
+                           : es_evidence_gather_moved_out(&remaining, a, &x->rules, NULL, err);
     for (ES_EACH(es_old_archive, old, x->old))
         if (rc == 0 && !es_coverage_lacks(&remaining.verified, &x->rules, old->entry))
             old->is_needed = false;

@@ -43,6 +43,10 @@ int es_expiry_check_directories(esdb *db, const struct esdb_query *q, struct esd
  * directory that is away (archive_successor.h). The caller releases *x in any case. */
 int es_expiry_plan(struct es_expiry *x, const struct esdb_query *q, struct esdb_error *err);
 
+/* Instead, takes the versions of one archive that have left the log, whatever their age, and only if it is intact and of this store.
+ * Such a plan is for asking who needs them, and must not be applied. */
+int es_expiry_plan_one(struct es_expiry *x, const struct es_archive_entry *wanted, struct esdb_error *err);
+
 /* Clears is_needed of the old archives whose events another verified archive keeps. */
 int es_expiry_excuse_copies(struct es_expiry *x, struct esdb_error *err);
 

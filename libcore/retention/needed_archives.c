@@ -77,7 +77,7 @@ static int name_states(const struct es_expiry *x, struct es_needs *needs, bool g
             rc = es_needs_find(needs, &loss, ES_NEEDS_OF_STATES, add_holder, &naming, err);
     }
     es_needs_warn(needs, is_dry_run);
-    es_holders_tell(needs->db, &naming.holders, "old archives");
+    es_holders_tell(needs->db, &naming.holders, x->before_us > 0 ? "old archives" : "archives");
     es_holders_release(&naming.holders);
     return rc != 0 ? rc : es_pass_on(err, naming.fault.code, &naming.fault);
 }
@@ -111,4 +111,33 @@ int es_expiry_keep_needed(struct es_expiry *x, bool gives_up, bool is_dry_run, b
     if (rc == 0)
         *has_kept |= take_out_needed(x);
     return es_pass_on(err, rc, &why);
+}
+
+/* Asks only the log, so that most deletions need not read the location. */
+static bool may_be_needed(esdb *db, const struct es_archive_entry *e) {
+    const struct es_loss loss = loss_of(&(struct es_old_archive){.entry = e});
+    struct es_needs needs = {.db = db};
+    uint64_t needed = UINT64_MAX;
+    const int rc = es_is_data_stream(loss.stream)
+                       ? es_needs_find(&needs, &loss, ES_NEEDS_OF_STATES, lower_to_need, &needed, NULL)
+                       : 0;
+    es_needs_release(&needs);
+    return rc != 0 || needed < loss.before;
+}
+
+int es_archive_delete_by_hand(esdb_archive *a, const char *key, bool gives_up, struct esdb_error *err) {
+    struct es_expiry x = {.location = a, .is_named = true};
+    struct es_archive_entry e;
+    bool is_kept = false;
+    int rc = 0;
+    if (es_archive_entry_parse(key, &e, NULL) == 0 && may_be_needed(a->db, &e))
+        rc = es_expiry_plan_one(&x, &e, err);
+    if (rc == 0 && x.old.len > 0)
+        rc = es_expiry_keep_needed(&x, gives_up, false, &is_kept, err);
+    if (rc == 0 && x.old.len > 0) /* --strict must refuse before anything is deleted */
+        rc = es_audience_check(es_audience(), err);
+    es_expiry_release(&x);
+    if (rc == 0 && is_kept)
+        return es_fail(err, ESDB_ENEEDED, "%s: was not deleted, because a saved state needs its events", key);
+    return rc == 0 ? esdb_archive_delete(a, key, err) : rc;
 }

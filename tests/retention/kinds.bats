@@ -144,6 +144,30 @@ leave_behind() {
     assert_equal "$(find copy -name '*.archive')$(plain a)" 10
 }
 
+@test "an archive that a state needs is deleted by its key only if the loss is accepted" {
+    leave_behind a
+    esdb-scavenge -q --archive --keep 1 a
+    run -9 esdb-archive delete a/0-8.archive
+    assert_output --partial 'a: archives are kept for the fold "tagged"'
+    assert_output --partial 'a/0-8.archive: was not deleted'
+    run -9 esdb-archive delete --archive=s/archive a/0-8.archive
+    assert_equal "$(plain a)" 10
+    run -0 esdb-archive delete --no-require-snapshot a/0-8.archive
+    assert_output --regexp 'the fold "tagged" can no longer continue.*\[affected-consumers\]'
+    assert_equal "$(esdb-archive list)" ''
+}
+
+@test "a key is deleted without a question if its archive is a copy, is damaged, or is not needed" {
+    leave_behind a b c
+    plain --save-snapshot c
+    esdb-scavenge -q --archive --keep 1 a b c
+    cp -r s/archive copy
+    assert_silent esdb-archive delete --archive=copy a/0-8.archive
+    truncate -s 100 s/archive/b/0-8.archive
+    assert_silent esdb-archive delete b/0-8.archive c/0-8.archive
+    assert_equal "$(esdb-archive list | jq -r .key) $(plain a) $(plain c)" 'a/0-8.archive 10 10'
+}
+
 @test "over three years with a reducer that changes every month, following the advice keeps the store bounded" {
     local month advice sizes=() fold
     esdb-stream set --max-count 5 'item-*'
