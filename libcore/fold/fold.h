@@ -314,6 +314,9 @@ struct es_fold_flaw {
     char stream[FMT_STREAM_NAME_MAX + 1];
 };
 
+/* Sets *flaw if a stream whose events a projection has folded before the range was deleted within it. range->as_of is a position. */
+int es_fold_find_deletion(esdb *db, const struct esdb_query *range, struct es_fold_flaw *flaw, struct esdb_error *err);
+
 /* After a projection has continued from the position `passed`: refuses it if events were removed before it could fold them. Sets
  * *flaw if a stream that is in its state has been deleted since. */
 int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, uint64_t passed,

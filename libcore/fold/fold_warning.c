@@ -238,7 +238,7 @@ static int check_deletion(void *context, const struct esdb_event *e, struct esdb
     return 0;
 }
 
-static int find_deletion(esdb *db, const struct esdb_query *range, struct es_fold_flaw *flaw, struct esdb_error *err) {
+int es_fold_find_deletion(esdb *db, const struct esdb_query *range, struct es_fold_flaw *flaw, struct esdb_error *err) {
     struct deletion_search search = {.db = db, .range = range, .flaw = flaw};
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* it reads the events of earlier runs */
     int rc = es_stream_filter_init(&search.streams, range, err);
@@ -259,7 +259,7 @@ int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, 
     range.from_position = passed;
     range.as_of = f->end - 1;
     const int rc = check_range(f, db, &range, check, err);
-    return rc < 0 ? rc : find_deletion(db, &range, flaw, err);
+    return rc < 0 ? rc : es_fold_find_deletion(db, &range, flaw, err);
 }
 
 /* ---- links that were deleted with their copies while a projection read them ---- */

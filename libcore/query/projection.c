@@ -288,12 +288,3 @@ int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t sin
     es_stream_filter_release(&filter);
     return rc;
 }
-
-int es_projection_is_overtaken(esdb *db, const struct es_projection *p, bool *out, struct esdb_error *err) {
-    struct esdb_query unread = *p->query;
-    struct esdb_error why = {0};
-    unread.from_position = p->passed;
-    const int rc = esdb_overtaken(db, &unread, &why);
-    *out = rc == 1;
-    return rc < 0 ? es_pass_on(err, rc, &why) : 0;
-}

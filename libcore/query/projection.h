@@ -62,9 +62,6 @@ int es_projection_check(esdb *db, const struct es_projection *p, enum es_stale *
 int es_projection_is_erased(esdb *db, struct esdb_text name, struct esdb_text data, uint64_t saved_us, bool *out,
                             struct esdb_error *err);
 
-/* Sets *out if retention has removed events that the projection has yet to fold. */
-int es_projection_is_overtaken(esdb *db, const struct es_projection *p, bool *out, struct esdb_error *err);
-
 /* ESDB_EINCOMPLETE: events of the query were truncated at or after the position `since`; with_archive: and were not
  * archived, or are hidden there too. excepted: a stream that does not count; "": none. */
 int es_projection_check_whole(esdb *db, const struct esdb_query *q, uint64_t since, bool with_archive,

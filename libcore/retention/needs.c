@@ -240,6 +240,21 @@ static int ask_overtaken(const struct question *q, const struct es_saved_project
     return 0;
 }
 
+/* A rebuild does not miss erased versions that leave the log. */
+static int ask_rebuild(const struct question *q, const struct es_saved_projection *p, struct esdb_error *err) {
+    struct es_stream_tombstones t;
+    uint64_t needed = q->loss->from;
+    const int rc = es_tombstones_of(q->db, q->loss->stream, UINT64_MAX, &t, err);
+    if (rc != 0)
+        return rc;
+    if (q->loss->kind == ES_LOSS_REMOVAL)
+        for (uint64_t from, to; t.erased.len > 0 && fmt_tombstone_next_erased(&t.erased, &from, &to);)
+            if (from <= needed && needed <= to)
+                needed = to + 1;
+    answer(q, ES_NEED_REBUILD, fmt_text(p->name), needed);
+    return 0;
+}
+
 static int ask_projection(const struct question *q, struct es_saved_projection *p, struct esdb_error *err) {
     const struct es_loss *loss = q->loss;
     if (loss->kind == ES_LOSS_ERASURE) {
@@ -256,10 +271,8 @@ static int ask_projection(const struct question *q, struct es_saved_projection *
     }
     if (!es_stream_filter_wants(&p->streams, loss->stream))
         return 0;
-    if (p->must_rebuild) {
-        answer(q, ES_NEED_REBUILD, fmt_text(p->name), loss->from);
-        return 0;
-    }
+    if (p->must_rebuild)
+        return ask_rebuild(q, p, err);
     if (loss->kind == ES_LOSS_EXPIRY)
         return ask_overtaken(q, p, err);
     return answer_from(q, ES_NEED_PROJECTION, fmt_text(p->name), p->made.passed, err);

@@ -11,6 +11,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/fold/fold.h"
 #include "libcore/index/stream_names.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
@@ -22,6 +23,21 @@ static void release(struct es_saved_projection *p) {
     es_stream_filter_release(&p->streams);
     es_buffer_release(&p->made.sources.names);
     esdb_selector_close(p->selector);
+}
+
+/* Sets p->must_rebuild if a stream that is in the state has been deleted since. */
+static int check_deletions(esdb *db, struct es_saved_projection *p, struct esdb_error *err) {
+    struct esdb_query unread = *p->made.query;
+    struct es_fold_flaw flaw = {0};
+    uint64_t end;
+    int rc = esdb_end_position(db, &end, err);
+    if (rc != 0)
+        return rc;
+    unread.from_position = p->made.passed;
+    unread.as_of = end - 1;
+    rc = es_fold_find_deletion(db, &unread, &flaw, err);
+    p->must_rebuild = flaw.kind != ES_NO_FLAW;
+    return rc;
 }
 
 /* ESDB_END: the next run begins anew anyway. */
@@ -51,7 +67,7 @@ static int take_state(const esdb_subscription *sub, struct esdb_text data, struc
         rc = es_schemas_compare(sub->db, p->made.query, p->made.position, &schemas_differ, err);
     p->is_discarded = stale == ES_STALE_BY_ERASURE;
     p->must_rebuild = stale != ES_NOT_STALE || schemas_differ;
-    return rc;
+    return rc == 0 && !p->must_rebuild ? check_deletions(sub->db, p, err) : rc;
 }
 
 static int read_state(const esdb_subscription *sub, struct es_saved_projection *p, struct esdb_error *err) {
@@ -141,10 +157,22 @@ bool es_archives_complete(esdb *db, const struct esdb_query *q) {
     return es_range_check(db, q, &check, NULL) == 0 && finds_archives(db, q);
 }
 
-static bool can_catch_up_from_archives(esdb *db, const struct es_saved_projection *p) {
+/* Sets *out if events that the projection has yet to fold were removed or truncated, and the archives do not have them. */
+static int find_unread_lack(esdb *db, const struct es_saved_projection *p, bool *out, struct esdb_error *err) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
     struct esdb_query unread = *p->made.query;
+    struct esdb_error why = {0};
     unread.from_position = p->made.passed;
-    return es_archives_complete(db, &unread);
+    const int rc = es_range_check(db, &unread, &check, &why);
+    if (rc != ESDB_EINCOMPLETE)
+        return es_pass_on(err, rc, &why);
+    *out = !es_archives_complete(db, &unread);
+    return 0;
+}
+
+static bool has_archived_events(esdb *db, const struct esdb_query *q) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true};
+    return es_range_check(db, q, &check, NULL) == ESDB_EINCOMPLETE;
 }
 
 /* excepted: as for es_projection_check_whole(). Like a rebuild, this does not miss events of types that are not selected. */
@@ -153,7 +181,8 @@ static int find_lack(esdb *db, const struct es_saved_projection *p, const char *
     const struct esdb_query *q = p->made.query;
     struct esdb_error why = {0};
     const int rc = es_projection_check_whole(db, q, p->made_since, false, excepted, &why);
-    *out = false;
+    /* A rebuild also reads what was archived before the state began. */
+    *out = rc == 0 && p->made_since > 0 && has_archived_events(db, q) && !finds_archives(db, q);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
     if (es_projection_check_whole(db, q, p->made_since, true, excepted, NULL) == 0)
@@ -182,9 +211,7 @@ int es_projection_is_stranded(esdb *db, struct esdb_text name, bool *out, struct
     *out = false;
     if (rc != 0)
         return rc < 0 ? rc : 0;
-    rc = p.must_rebuild ? es_saved_projection_check(db, &p, err)
-                        : es_projection_is_overtaken(db, &p.made, &p.lacks_events, err);
-    *out = p.lacks_events && (p.must_rebuild || !can_catch_up_from_archives(db, &p));
+    rc = p.must_rebuild ? find_lack(db, &p, "", out, err) : find_unread_lack(db, &p, out, err);
     release(&p);
     return rc;
 }

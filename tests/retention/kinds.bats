@@ -168,6 +168,39 @@ leave_behind() {
     assert_equal "$(esdb-archive list | jq -r .key) $(plain a) $(plain c)" 'a/0-8.archive 10 10'
 }
 
+@test "the doctor names a projection whose unread events were truncated" {
+    put a 1 2
+    plain --name total a
+    put a 3 6
+    esdb-stream truncate a --before 4 --no-require-snapshot --ignore-subscriptions
+    run -9 esdb-fold --name total a
+    run esdb-doctor
+    assert_output --partial 'the projection total must be rebuilt'
+}
+
+@test "a projection holds its events until it is rebuilt after the deletion of a stream" {
+    put item-1 1 4
+    put item-2 1 2
+    plain --name total 'item-*'
+    plain --save-snapshot item-1
+    esdb-stream delete item-2
+    run -9 esdb-scavenge -q --keep 1 item-1
+    assert_output --partial 'kept for the projection total'
+    assert_equal "$(plain --name total 'item-*')" 4
+    assert_silent esdb-scavenge -q --keep 1 item-1
+}
+
+@test "an erasure does not count on archives that expired before a projection started over" {
+    put a 1 6
+    scavenge --keep 5 a
+    scavenge --archive --keep 3 a
+    esdb-archive delete -q --before now a
+    plain --name total --no-snapshot a
+    run -9 esdb-scavenge -q --erase a-6
+    assert_output --partial total
+    assert_equal "$(plain --name total a)" 3
+}
+
 @test "over three years with a reducer that changes every month, following the advice keeps the store bounded" {
     local month advice sizes=() fold
     esdb-stream set --max-count 5 'item-*'

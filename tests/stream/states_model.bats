@@ -14,6 +14,10 @@ load ../lib/load
     done
 }
 
+@test "an undeletion names a projection that started over after its archives had expired" {
+    "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed 6 3>&-
+}
+
 @test "a projection goes on past the placeholder that a restore writes for an empty stream" {
     "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed 23 3>&-
 }
