@@ -201,7 +201,7 @@ class World:
         if not refusal:
             return
         # A deletion names no projection, and its refusal changes nothing.
-        is_by_deletion = 'after a stream was deleted' in refusal or has_deleted and 'deleted with their archives' in refusal
+        is_by_deletion = has_deleted and re.search('after a stream was deleted|deleted with their archives', refusal)
         if 'projection total cannot go on' not in said and not is_by_deletion:
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
@@ -391,6 +391,14 @@ class World:
             self.model.saved |= saved - self.model.lost  # these hold their events, although their snapshots may be gone
             self.check_files()
 
+    def forget_if_vanished(self, stream, said):
+        """A restore leaves a stream out if all its events are gone, and it cannot tell whether the stream had begun."""
+        if (f'{stream}: may lack some of the versions 0..' in said and
+                self.call('esdb-stream', 'version', stream, statuses=(0, 4), is_step=False).returncode == 4):
+            self.model.events[stream] = []
+            self.model.saved -= {(saver, stream) for saver in self.savers}
+            self.model.lost -= {(saver, stream) for saver in self.savers}
+
     def restore(self):
         """Remembers a position, or goes back to it."""
         if not self.mark:
@@ -410,6 +418,8 @@ class World:
         # A snapshot that was removed or erased before the backup has left no trace of its kind, so it is enough to name the stream.
         lacking = {(saver, stream) for saver in self.savers for line in result.stderr.splitlines() for stream in STREAMS
                    if stream in line and re.search('may lack its snapshot|lacks versions|erased later', line)}
+        for stream in filter(self.exists, STREAMS):
+            self.forget_if_vanished(stream, result.stderr)
         if '$sub:total' in result.stderr:
             self.give_up_removed()
         self.check(result, excused=lacking | self.discarded | self.unsaved())
