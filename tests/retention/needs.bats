@@ -153,7 +153,7 @@ outlive_events() {
 log() { seq -f "%.0f $(printf '%0200d' 0)" "$2" | esdb-append -q --lines -t Line --batch 100 "$1"; }
 
 @test "a size limit names the snapshot for which younger events go, unless it holds little" {
-    esdb-stream set --max-size 2M 'log-*'
+    esdb-stream set --max-size 2M --no-require-snapshot 'log-*'
     put log-a 1 1
     esdb-fold --save-snapshot log-a
     log log-a 5
