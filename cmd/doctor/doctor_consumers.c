@@ -7,6 +7,7 @@
 #include "libcore/ops/renamed_types.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/saved_projections.h"
+#include "libcore/subscription/failing.h"
 
 typedef int list_fn(esdb *db, struct esdb_text **names, size_t *count, struct esdb_error *err);
 typedef int check_fn(struct doctor *d, const char *name, struct esdb_error *err);
@@ -66,6 +67,29 @@ static void report_stuck(struct doctor *d, const char *name, const char *text) {
     cmd_doctor_report(d, f);
 }
 
+/* ESDB_END: an event is failing, and was reported. */
+static int check_failing(struct doctor *d, const char *name, const esdb_subscription *s, struct esdb_error *err) {
+    struct doctor_finding f = {.state = DOCTOR_WARNING};
+    struct es_buffer command = {0};
+    struct es_failing failing;
+    const int rc = es_failing_find(s, &failing, err);
+    if (rc != 0 || !failing.texts)
+        return rc;
+
+    const struct esdb_parked *p = &failing.event;
+    es_failing_add_command(&command, d->path, s, p);
+    f.text = cmd_doctor_text("%s is held up by position %llu (%s), which has failed at least %u times: %s", name,
+                             (unsigned long long)p->position, cmd_doctor_string(p->stream_id), p->attempts,
+                             cmd_doctor_string(p->reason));
+    f.advice = "It is retried until it succeeds, so mend the cause. If it can never succeed, stop the consumer, park "
+               "the event with this command, and start the consumer again:";
+    f.command = cmd_doctor_string(cmd_buffer_text(&command));
+    cmd_doctor_report(d, f);
+    es_buffer_release(&command);
+    free(failing.texts);
+    return ESDB_END;
+}
+
 static int check_lag(struct doctor *d, const char *name, struct esdb_error *err) {
     struct esdb_subscription_info before, info;
     struct esdb_subscription_lag lag;
@@ -80,9 +104,11 @@ static int check_lag(struct doctor *d, const char *name, struct esdb_error *err)
         rc = esdb_subscription_look(s, err);
     if (rc == 0)
         rc = esdb_subscription_info(s, &info, err);
+    if (rc == 0 && lag.events > 0 && lag.damage.code == 0)
+        rc = check_failing(d, name, s, err);
     esdb_subscription_close(s);
     if (rc != 0 || lag.events == 0)
-        return rc;
+        return rc == ESDB_END ? 0 : rc;
 
     uint64_t waited = 0;
     if (lag.damage.code == 0 && (rc = find_wait(d, lag.position, info.created_us, &waited, err)) != 0)

@@ -9,6 +9,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/sub/sub.h"
 #include "format/system_streams.h"
+#include "libcore/subscription/failing.h"
 #include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/park_mode.h"
 
@@ -21,11 +22,13 @@ struct shown {
     struct esdb_subscription_lag lag;
     uint64_t parked;        /* number of events parked now */
     bool is_parked_unknown; /* in the table of list, which still shows the subscription */
+    struct es_failing failing;
+    struct es_buffer park_command; /* for that event */
 };
 
 /* What check has found so far. */
 struct verdict {
-    uint64_t count, over, warned, parked, worst;
+    uint64_t count, over, warned, parked, failing, worst;
     char worst_name[256];
     bool is_stale; /* the store is a node that is not up to date, so the lags may be greater */
 };
@@ -59,6 +62,28 @@ static void put_holding(struct es_buffer *b, const struct esdb_subscription_info
     es_put_number(b, "saved_us", i->saved_us);
 }
 
+/* A token may allow reading a subscription, but not its events, which a reason may quote. */
+static bool may_show_events(void) {
+    return !cmd_client_variable("TOKEN") || cmd_client_variable("reads_all");
+}
+
+static void put_failing(struct es_buffer *b, const struct shown *s) {
+    const struct esdb_parked *p = &s->failing.event;
+
+    es_put_object(b, "failing");
+    es_put_number(b, "position", p->position);
+    es_put_number(b, "attempts", p->attempts);
+    if (may_show_events()) {
+        es_put_text(b, "stream_id", p->stream_id);
+        es_put_number(b, "version", p->version);
+        es_put_text(b, "reason", p->reason);
+        if (p->stderr_tail.len > 0)
+            es_put_text(b, "stderr", p->stderr_tail);
+    }
+    es_put_text(b, "park_command", cmd_buffer_text(&s->park_command));
+    es_put_end(b);
+}
+
 static void print_json(const struct shown *s, enum sub_action action) {
     const struct esdb_subscription_info *i = &s->info;
     struct es_buffer *b = cmd_record();
@@ -71,6 +96,8 @@ static void print_json(const struct shown *s, enum sub_action action) {
         es_put_number(b, "lag_seconds", seconds_behind(&s->lag));
         es_put_number(b, "parked", s->parked);
     }
+    if (s->failing.texts)
+        put_failing(b, s);
     if (action == LIST || action == INFO)
         put_holding(b, i);
     if (action == INFO && i->parts > 0) {
@@ -109,6 +136,22 @@ static struct esdb_text name_holder(const struct esdb_subscription_info *i, char
     return fmt_text(room);
 }
 
+static void put_failing_lines(struct cmd_out *out, const struct shown *s) {
+    const struct esdb_parked *p = &s->failing.event;
+
+    cmd_out_printf(out, "%-12s position %llu, at least %u attempts", "failing", (unsigned long long)p->position,
+                   p->attempts);
+    if (may_show_events()) {
+        cmd_out_text(out, ", in ");
+        cmd_out_plain(out, p->stream_id);
+        cmd_out_text(out, ": ");
+        cmd_out_plain(out, p->reason);
+    }
+    cmd_out_printf(out, "\n%-12s stop the consumer, and run: ", "to park it");
+    cmd_out_plain(out, cmd_buffer_text(&s->park_command));
+    cmd_out_text(out, "\n");
+}
+
 static void put_page(struct cmd_out *out, const struct shown *s) {
     const struct esdb_subscription_info *i = &s->info;
     char holder[HOLDER_ROOM];
@@ -143,6 +186,8 @@ static void put_page(struct cmd_out *out, const struct shown *s) {
     cmd_out_printf(out, ", from position %llu\n%-12s ", (unsigned long long)i->start, "saved");
     put_time(out, i->saved_us);
     cmd_out_text(out, "\n");
+    if (s->failing.texts)
+        put_failing_lines(out, s);
 }
 
 static void put_list_row(struct cmd_out *out, const struct shown *s) {
@@ -178,6 +223,15 @@ static bool shows_lag(const struct sub_request *r) {
     return r->action != LIST || !r->json;
 }
 
+static int find_failing(esdb *db, struct shown *s, struct esdb_error *err) {
+    const char *store = cmd_client_variable("ROUTE") ? "STORE" : cmd_store_label(db);
+    int rc = s->lag.events > 0 ? es_failing_find(s->sub, &s->failing, err) : 0;
+
+    if (s->failing.texts)
+        es_failing_add_command(&s->park_command, store, s->sub, &s->failing.event);
+    return rc;
+}
+
 static int look(esdb *db, const struct sub_request *r, struct shown *s, struct esdb_error *err) {
     struct esdb_parked_entry *list;
     size_t count;
@@ -191,7 +245,8 @@ static int look(esdb *db, const struct sub_request *r, struct shown *s, struct e
     }
     free(list);
     s->parked = count;
-    return 0;
+    rc = find_failing(db, s, err);
+    return r->action == LIST ? 0 : rc;
 }
 
 static void judge(const struct sub_request *r, const struct shown *s, struct verdict *v) {
@@ -199,6 +254,7 @@ static void judge(const struct sub_request *r, const struct shown *s, struct ver
     v->over += r->has_max && s->lag.events > r->max;
     v->warned += r->has_warn && s->lag.events > r->warn;
     v->parked += s->parked;
+    v->failing += s->failing.texts != NULL;
     if (s->lag.events > v->worst) {
         v->worst = s->lag.events;
         memcpy(v->worst_name, s->info.name.at, s->info.name.len);
@@ -232,6 +288,9 @@ static int show_one(esdb *db, const struct sub_request *r, struct shown *s, stru
         put_list_row(out, s);
     else if (!r->nagios)
         put_lag_row(out, s);
+    if (s->failing.texts && !r->json && !r->nagios && r->action != INFO)
+        es_hint("%.*s is held up by position %llu, which keeps failing; esdb-sub info says why, and how to park it",
+                (int)s->info.name.len, s->info.name.at, (unsigned long long)s->failing.event.position);
     return r->action == LIST ? 0 : report_stop(s); /* the status of list must not depend on the terminal */
 }
 
@@ -268,7 +327,7 @@ static void put_lag_titles(const struct sub_request *r) {
 /* Prints the line of a Nagios plugin, and returns its exit status. */
 static int nagios(const struct sub_request *r, const struct verdict *v, int failed) {
     static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
-    int status = v->warned || v->parked ? NAGIOS_WARNING : NAGIOS_OK;
+    int status = v->warned || v->parked || v->failing ? NAGIOS_WARNING : NAGIOS_OK;
     struct cmd_out *out = cmd_stdout();
 
     if (v->is_stale)
@@ -285,6 +344,8 @@ static int nagios(const struct sub_request *r, const struct verdict *v, int fail
         cmd_out_advance(out, cmd_make_visible(v->worst_name, len, "", cmd_out_reserve(out, 4 * len)));
         cmd_out_text(out, ")");
     }
+    if (v->failing > 0)
+        cmd_out_printf(out, ", %llu held up by a failing event", (unsigned long long)v->failing);
     cmd_out_printf(out, ", %llu parked | lag=%llu;", (unsigned long long)v->parked, (unsigned long long)v->worst);
     if (r->has_warn)
         cmd_out_number(out, r->warn);
@@ -313,6 +374,12 @@ static int open_all(esdb *db, const struct sub_request *r, const struct esdb_tex
         status = status ? status : failed;
     }
     return status;
+}
+
+static void release(struct shown *s) {
+    esdb_subscription_close(s->sub);
+    free(s->failing.texts);
+    es_buffer_release(&s->park_command);
 }
 
 int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count) {
@@ -344,7 +411,7 @@ int cmd_sub_show(esdb *db, const struct sub_request *r, char **names, int count)
         status = status ? status : one;
     }
     for (size_t i = 0; i < n; i++)
-        esdb_subscription_close(shown[i].sub);
+        release(&shown[i]);
     free(shown);
     free(all);
     if (r->nagios)

@@ -288,7 +288,7 @@ static int execute(struct tail *t, esdb *db, esdb_cursor *cursor) {
     if (status == 0)
         status = cmd_report(end.failure, end.err);
     if (status == 0)
-        status = end.parked > 0 ? ES_EXIT_EVENTS_FAILED : esdb_exit_status(end.passed_code);
+        status = end.parked > 0 || end.has_stopped ? ES_EXIT_EVENTS_FAILED : esdb_exit_status(end.passed_code);
     es_follower_close(f);
     return status;
 }

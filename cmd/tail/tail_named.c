@@ -407,6 +407,7 @@ int cmd_tail_named(esdb *db, struct tail *t) {
     t->o.hooks =
         (struct es_consumer_hooks){t, t->executes ? NULL : write_out, stand_by, alive, cmd_lease_keep, advise_retry};
     t->o.parking.stays_stopped = stays_stopped();
+    t->o.parking.store = cmd_store_label(db);
     t->o.command.stop_before = cmd_lease_until;
     if (!t->o.consume.group)
         t->o.given_up = cmd_lease_given_up();

@@ -14,7 +14,6 @@
 enum {
     SAVE_EVENTS = 10000, /* a checkpoint costs as much as a few hundred events */
     SAVE_MS = 1000,
-    RETRIES = 5,
     BACKOFF_MS = 1000,
 };
 
@@ -22,7 +21,7 @@ void esdb_consume_options_init(struct esdb_consume_options *o) {
     *o = (struct esdb_consume_options){.lease_ms = ESDB_LEASE_MS,
                                        .save_events = SAVE_EVENTS,
                                        .save_ms = SAVE_MS,
-                                       .retries = RETRIES,
+                                       .retries = ESDB_RETRIES_NOT_GIVEN,
                                        .backoff_ms = BACKOFF_MS};
 }
 

@@ -204,6 +204,10 @@ void es_consumer_settle(struct es_consumer *c, struct esdb_text stream_id, uint6
 /* Returns the counters for events of this stream since the checkpoint; the caller increments them. */
 struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struct esdb_text stream_id);
 
+/* Reads what others have done to the checkpoint of this stream. ESDB_END: they have moved it past the position. Errors as for
+ * esdb_subscription_look(). */
+int es_consumer_look_at_checkpoint(struct es_consumer *c, struct esdb_text stream_id, uint64_t position);
+
 /* Saves the checkpoint: everything before `position` is settled. A group uses its own positions. */
 int es_consumer_save(struct es_consumer *c, uint64_t position);
 /* The duties that every long loop must attend to: it feeds the watchdog, checks the store, closes removed segments, and saves the
@@ -285,6 +289,8 @@ bool es_follows_from_parking(struct esdb_text stream_id);
 int es_consumer_record_parked(struct es_consumer *c, const struct esdb_parked *p);
 /* Likewise for an event whose delivery has failed, which counts in `parked`. Without a checkpoint, only reports it. */
 int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p);
+/* Reports and records an event that keeps failing, and is not parked. is_new: also says how to get past it. */
+int es_consumer_report_failing(struct es_consumer *c, const struct esdb_parked *p, bool is_new);
 /* Like es_consumer_record_parked(), for an event on which a jq program has failed before anybody could handle it. ESDB_END also
  * means that it is only reported, because it is a record that parking it would bring about again. */
 int es_consumer_park_undelivered(struct es_consumer *c, const struct esdb_event *e, struct esdb_text reason);

@@ -57,6 +57,13 @@ struct esdb_subscription_counts *es_consumer_counts(struct es_consumer *c, struc
     return c->group ? &part_of(c, stream_id)->more : &c->more;
 }
 
+int es_consumer_look_at_checkpoint(struct es_consumer *c, struct esdb_text stream_id, uint64_t position) {
+    esdb_subscription *sub = c->group ? part_of(c, stream_id)->sub : c->sub;
+    int rc = sub ? esdb_subscription_look(sub, &c->err) : 0;
+
+    return rc == 0 && sub && sub->state.position > position ? ESDB_END : rc;
+}
+
 bool es_group_wants(const struct es_consumer *c, uint32_t part, uint64_t position) {
     const struct part *p = &c->group->part[part - 1];
 

@@ -9,6 +9,7 @@
 #include "libcore/filter/jq_filter.h"
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
+#include "libcore/subscription/failing.h"
 #include "libcore/subscription/parked.h"
 
 /* Returns the index of the first open retry that is not before the position. */
@@ -104,6 +105,32 @@ int es_consumer_park(struct es_consumer *c, const struct esdb_parked *p) {
     if (rc == 0)
         c->parked++;
     return rc;
+}
+
+static void advise_parking(const struct es_consumer *c, const struct esdb_parked *p) {
+    struct es_buffer command = {0};
+
+    es_failing_add_command(&command, c->parking.store ? c->parking.store : esdb_path(c->db), c->sub, p);
+    if (!command.failed)
+        es_consumer_tell(c, "if it can never succeed, park it while the consumer is stopped: %.*s", (int)command.len,
+                         command.chars);
+    es_buffer_release(&command);
+}
+
+int es_consumer_report_failing(struct es_consumer *c, const struct esdb_parked *p, bool is_new) {
+    int rc = c->sub ? es_parked_note_failing(c->sub, p, &c->err) : 0;
+
+    if (rc != 0)
+        return rc == ESDB_END ? 0 : rc; /* it was erased, and is not delivered again */
+    es_consumer_tell(
+        c, "position %llu (%.*s, version %llu) has failed %u times, and %s: %.*s", (unsigned long long)p->position,
+        (int)p->stream_id.len, p->stream_id.at, (unsigned long long)p->version, p->attempts,
+        c->o->once ? "this run stops before it" : "is retried until it succeeds", (int)p->reason.len, p->reason.at);
+    if (is_new && c->sub)
+        advise_parking(c, p);
+    else if (is_new)
+        es_consumer_say(c, "to skip events that keep failing, add --retries 5");
+    return 0;
 }
 
 /* Parking writes such records. A program that fails on one would fail on the next, too, until the disk is full. The records of

@@ -53,6 +53,7 @@ struct es_parking {
     } origin;
     enum es_park_mode mode;
     bool stays_stopped; /* with ES_PARK_STOP: it takes no events over while others are parked */
+    const char *store;  /* as the advice to park an event names it; NULL: by its path */
 };
 
 /* Why the subscription cannot be followed as requested. */
@@ -77,7 +78,7 @@ enum es_command_mode {
     ES_COMMAND_NONE,
     ES_COMMAND_EVENT, /* one child per event */
     ES_COMMAND_BATCH, /* one child per batch: a line per event on stdin, one status for all. After the last retry of a
-                         batch, each of its events gets one attempt alone, to find those that fail */
+                         batch, each of its events is tried alone, to find those that fail */
     ES_COMMAND_LOOP,  /* a long-running child: reads event lines, answers "ok" or "fail [reason]", in order */
 };
 

@@ -38,7 +38,7 @@ struct es_follower_state {
     esdb_subscription *sub;  /* NULL: none */
     esdb_cursor *cursor;     /* NULL: it has not begun to follow */
     const char *selector;    /* JSON, of a subscription that it follows */
-    bool has_stopped;        /* at an event that it has parked with ES_PARK_STOP */
+    bool has_stopped;        /* at an event that it has parked with ES_PARK_STOP, or given up with `once` */
     uint64_t settled, parked, unselected, unanswered;
     uint64_t unselected_earlier; /* failures of the selector that the cursor counts, and an earlier run has reported */
 

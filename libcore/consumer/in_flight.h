@@ -26,7 +26,7 @@ struct es_delivery {
     uint64_t position, version, epoch_us;
     uint32_t lane, attempts;
     uint64_t batch;    /* events with the same number failed as a batch and are retried as one; 0: none */
-    bool alone;        /* its batch used up all retries: one last attempt on its own */
+    bool alone;        /* its batch used up all retries: further attempts are on its own */
     bool parked;       /* a parked event that is delivered again; the checkpoint may pass it */
     uint32_t expiries; /* of leases */
     bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */

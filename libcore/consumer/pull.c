@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 
 #include "libcore/append/second_look.h"
 #include "libcore/base/error.h"
@@ -18,12 +19,24 @@
  * once, or a large take would be handed out one by one whenever a host is switched off. */
 enum { SUSPECT_EXPIRIES = 2 };
 
+enum { USUAL_RETRIES = 5, REPORT_AGAIN_MS = 3600 * 1000 };
+
 static bool holds_streams(const struct esdb_consumer *t) {
     return t->c.parking.mode == ES_PARK_STREAM;
 }
 
 static bool keeps_order(const struct esdb_consumer *t) {
     return t->c.parking.mode != ES_PARK_EVENT;
+}
+
+static uint32_t count_retries(const struct esdb_consumer *t) {
+    return t->c.o->retries == ESDB_RETRIES_NOT_GIVEN ? USUAL_RETRIES : t->c.o->retries;
+}
+
+/* A failed event is parked only if the user has said so, or if it is on the list of parked events already. */
+static bool may_park(const struct esdb_consumer *t, const struct es_delivery *d) {
+    return t->c.o->retries != ESDB_RETRIES_NOT_GIVEN || t->c.parking.origin == ES_PARKING_GIVEN || keeps_order(t) ||
+           d->parked || es_replay_is_delivering(&t->c.replay, d->position);
 }
 
 /* Takes note of the events that other holders have parked. */
@@ -66,6 +79,9 @@ int es_pull_result(struct esdb_consumer *t, int rc, struct esdb_error *err) {
 int es_pull_explain_end(struct esdb_consumer *t, int rc) {
     if (rc != ESDB_END || !t->has_stopped)
         return rc;
+    if (t->c.parking.mode != ES_PARK_STOP)
+        return es_fail(&t->c.err, ESDB_EINCOMPLETE,
+                       "%s: has given up at an event that keeps failing; the next run begins with it", t->c.o->name);
     return es_fail(&t->c.err, ESDB_ECONFLICT, "%s: has stopped at a parked event, because it was set to --park stop",
                    t->c.o->name);
 }
@@ -115,22 +131,26 @@ int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esd
 uint64_t es_pull_back_off(const struct esdb_consumer *t, uint32_t attempts) {
     uint64_t ms = t->c.o->backoff_ms;
 
-    for (uint32_t i = 1; i < attempts && ms < t->backoff_max_ms; i++)
+    for (uint32_t i = 1; i < attempts && ms > 0 && ms < t->backoff_max_ms; i++)
         ms *= 2;
     return es_monotonic_ms() + (ms < t->backoff_max_ms ? ms : t->backoff_max_ms);
 }
 
+static struct esdb_parked describe(const struct es_delivery *d, const struct es_failure *why) {
+    return (struct esdb_parked){.position = d->position,
+                                .version = d->version,
+                                .epoch_us = d->epoch_us,
+                                .stream_id = d->stream_id,
+                                .event_type = d->event_type,
+                                .event_id = d->event_id,
+                                .reason = why->reason,
+                                .stderr_tail = why->stderr_tail,
+                                .attempts = d->attempts,
+                                .exit_status = why->exit_status};
+}
+
 static int park(struct esdb_consumer *t, const struct es_delivery *d, const struct es_failure *why) {
-    struct esdb_parked p = {.position = d->position,
-                            .version = d->version,
-                            .epoch_us = d->epoch_us,
-                            .stream_id = d->stream_id,
-                            .event_type = d->event_type,
-                            .event_id = d->event_id,
-                            .reason = why->reason,
-                            .stderr_tail = why->stderr_tail,
-                            .attempts = d->attempts,
-                            .exit_status = why->exit_status};
+    const struct esdb_parked p = describe(d, why);
 
     if (holds_streams(t) && es_held_add(&t->held, d->stream_id, d->position) != 0)
         return -ENOMEM;
@@ -148,7 +168,54 @@ static void settle(struct esdb_consumer *t, struct es_delivery *d, bool delivere
     counts->delivered += delivered;
     counts->retried += d->attempts > 1 ? d->attempts - 1 : 0;
     es_consumer_settle(&t->c, d->stream_id, d->position);
+    if (t->reported.event == d)
+        t->reported.event = NULL;
     es_in_flight_remove(&t->flight, d);
+}
+
+static void retry_later(struct esdb_consumer *t, struct es_delivery *d, const struct es_failure *why) {
+    char limit[24] = "";
+
+    if (may_park(t, d))
+        snprintf(limit, sizeof limit, " of %u", count_retries(t) + 1);
+    if (t->is_verbose)
+        es_consumer_say(&t->c, "position %llu (%.*s): attempt %u%s failed: %.*s", (unsigned long long)d->position,
+                        (int)d->stream_id.len, d->stream_id.at, d->attempts, limit, (int)why->reason.len,
+                        why->reason.at);
+    es_in_flight_redo_behind(&t->flight, d);
+    es_in_flight_return(&t->flight, d, es_pull_back_off(t, d->attempts));
+}
+
+/* An outage must flood neither a log nor the store. So only the first of the failing events is reported, whenever its attempts
+ * have doubled or an hour has passed. */
+static int report_when_due(struct esdb_consumer *t, const struct es_delivery *d, const struct es_failure *why) {
+    const struct es_reported_failure last = t->reported;
+    const struct esdb_parked p = describe(d, why);
+    const uint64_t now = es_monotonic_ms();
+
+    if (last.event && last.event->position < d->position)
+        return 0;
+    if (last.event == d && d->attempts / 2 < last.attempts && now - last.ms < REPORT_AGAIN_MS)
+        return 0;
+    t->reported = (struct es_reported_failure){d, d->attempts, now};
+    return es_consumer_report_failing(&t->c, &p, last.event != d);
+}
+
+/* Keeps a failed event that must not be parked. A consumer that it holds up saves no checkpoint, so this is where it learns that
+ * somebody has acknowledged the event, or has moved or removed the subscription. */
+static int keep_failed(struct esdb_consumer *t, struct es_delivery *d, const struct es_failure *why) {
+    const bool keeps_failing = d->attempts > USUAL_RETRIES;
+    int rc = es_consumer_look_at_checkpoint(&t->c, d->stream_id, d->position);
+
+    if (rc == ESDB_END) {
+        settle(t, d, false);
+        return 0;
+    }
+    if (rc != 0 || (keeps_failing && (rc = report_when_due(t, d, why)) != 0))
+        return rc;
+    t->has_stopped |= keeps_failing && t->c.o->once;
+    retry_later(t, d, why);
+    return 0;
 }
 
 int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_handled said,
@@ -164,13 +231,10 @@ int es_pull_answer(struct esdb_consumer *t, struct es_delivery *d, enum esdb_han
         es_in_flight_return(&t->flight, d, 0);
         return 0;
     }
-    if (said == ESDB_FAILED && d->attempts <= t->c.o->retries && !d->alone) {
-        if (t->is_verbose)
-            es_consumer_say(&t->c, "position %llu (%.*s): attempt %u of %u failed: %.*s",
-                            (unsigned long long)d->position, (int)d->stream_id.len, d->stream_id.at, d->attempts,
-                            t->c.o->retries + 1, (int)why->reason.len, why->reason.at);
-        es_in_flight_redo_behind(&t->flight, d);
-        es_in_flight_return(&t->flight, d, es_pull_back_off(t, d->attempts));
+    if (said == ESDB_FAILED && !may_park(t, d))
+        return keep_failed(t, d, why);
+    if (said == ESDB_FAILED && d->attempts <= count_retries(t) && !d->alone) {
+        retry_later(t, d, why);
         return 0;
     }
 
@@ -206,7 +270,7 @@ int es_pull_park_unprinted(struct esdb_consumer *t, const struct esdb_event *e, 
 
 void es_pull_retry_batch(struct esdb_consumer *t, struct es_delivery *d, uint64_t batch) {
     d->batch = batch;
-    d->alone = d->attempts > t->c.o->retries;
+    d->alone = d->attempts > count_retries(t);
     es_in_flight_return(&t->flight, d, d->alone ? 0 : es_pull_back_off(t, d->attempts));
 }
 

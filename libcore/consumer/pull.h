@@ -30,8 +30,14 @@ struct esdb_consumer {
     struct es_held_streams held;
     struct es_rereader again, retries; /* the second runs ahead of the first, so they cannot be one */
     bool at_end, look;                 /* look: check for parked events to retry */
-    bool must_answer;                /* the last client that has asked gets nothing before it has answered a suspect */
-    bool has_stopped;                /* at an event that it has parked with ES_PARK_STOP: it gives out no more */
+    bool must_answer; /* the last client that has asked gets nothing before it has answered a suspect */
+    bool
+        has_stopped; /* at an event that it has parked with ES_PARK_STOP, or given up with `once`: it gives out no more */
+    struct es_reported_failure {
+        const struct es_delivery *event; /* that keeps failing; NULL: none */
+        uint32_t attempts;               /* at the last report */
+        uint64_t ms;
+    } reported;
     struct esdb_error failed_select; /* of flight.unselected */
     struct es_erasure_watch erasures;
     bool has_paused;        /* the last take has ended with work left, so that the caller attends to its duties */
@@ -53,7 +59,7 @@ int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esd
 /* Returns the number of events in flight that wait for a client, or can be parked at once. */
 uint64_t es_pull_waiting(const struct esdb_consumer *t);
 
-/* For clients of the library, after es_pull_take(): turns ESDB_END into ESDB_ECONFLICT if `has_stopped`. */
+/* For clients of the library, after es_pull_take(): turns ESDB_END into an error if `has_stopped`. */
 int es_pull_explain_end(struct esdb_consumer *t, int rc);
 
 /* Ends `has_stopped` if all parked events were dropped or marked for a retry. The latter are then delivered first. */

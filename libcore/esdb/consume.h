@@ -8,6 +8,11 @@
 
 #define ESDB_FROM_END UINT64_MAX
 
+/* The default of `retries`. A failed event is retried until it succeeds, and the later events of its stream wait. With
+ * `once`, the consumer gives up after five retries, and the next one begins with that event. If the subscription has
+ * saved --park of esdb-tail, or the event was parked before, it is parked after five retries instead. */
+#define ESDB_RETRIES_NOT_GIVEN UINT32_MAX
+
 /* Call esdb_consume_options_init() first, then set members. Pointers are borrowed until esdb_consume() returns. */
 struct esdb_consume_options {
     const char *name;
@@ -23,7 +28,7 @@ struct esdb_consume_options {
     uint32_t partition, partitions; /* which partition (1 .. partitions); partitions 0: not partitioned */
     uint64_t lease_ms;              /* for replicated stores: esdb_subscription_set_lease() */
     uint64_t save_events, save_ms;  /* save progress after this many events, or this long after the first of them */
-    uint32_t retries;               /* how often a failed event is retried before it is parked */
+    uint32_t retries;               /* how often a failed event is retried before it is parked; see above */
     uint64_t backoff_ms;            /* delay before the first retry; doubles each time, up to a minute */
     const volatile int *stop;       /* return when this becomes non-zero, e.g. in a signal handler; may be NULL */
     void (*tell)(void *context, const char *text); /* receives warnings, such as parked events; may be NULL */
@@ -33,7 +38,7 @@ ESDB_API void esdb_consume_options_init(struct esdb_consume_options *o);
 
 enum esdb_handled {
     ESDB_HANDLED, /* success: go on to the next event */
-    ESDB_FAILED,  /* retry the event after a delay; after the last retry, park it with the reason */
+    ESDB_FAILED,  /* retry the event after a delay; if `retries` are used up, park it with the reason */
     ESDB_STOP,    /* return from esdb_consume(); this event comes first the next time */
     ESDB_REFUSED, /* park the event now, with the reason */
 };
@@ -48,6 +53,7 @@ typedef enum esdb_handled esdb_handler(void *context, const struct esdb_event *e
  * another selector or other partitions; ESDB_ECORRUPT: it cannot proceed past a damaged part of the log;
  * ESDB_EINVALID: nor past an event that cannot be upcast. Other errors as for esdb_cursor_next() and esdb_append(). An
  * event on which the query's `select` fails is parked. If retention has removed events unread, `tell` gets a warning.
+ * ESDB_EINCOMPLETE: with `once`, it has given up at an event that keeps failing; progress is saved.
  *
  * In a replicated store the lease is renewed between events. If the handler takes longer than lease_ms, another host
  * may take over the subscription and receive the same event. */
@@ -74,7 +80,8 @@ ESDB_API int esdb_consumer_close(esdb_consumer *c, struct esdb_error *err);
 /* Gives the client its next event, without waiting; *out is valid until the next call with this consumer. If there is no
  * answer within lease_ms (UINT64_MAX: no limit), the event counts as failed. ESDB_END: no event for this client now;
  * ESDB_ECORRUPT: the subscription cannot proceed past a damaged part of the log; ESDB_EINVALID: nor past an event that
- * cannot be upcast, which is returned once all earlier ones are answered. */
+ * cannot be upcast, which is returned once all earlier ones are answered; ESDB_EINCOMPLETE: with `once`, it has
+ * given up at an event that keeps failing. */
 #define ESDB_TAKEN_MAX 10000u /* events that all clients together may hold */
 ESDB_API int esdb_consumer_take(esdb_consumer *c, uint64_t client, uint64_t lease_ms, struct esdb_event *out,
                                 struct esdb_error *err);

@@ -8,6 +8,7 @@
 
 #define ES_LINK_ORIGIN_KEY "link_source" /* in the metadata of a copy */
 #define ES_PARKED_TYPE "$event-parked"   /* its data names the event */
+#define ES_FAILING_TYPE "$event-failing" /* likewise */
 
 struct es_copy_source {
     char name[FMT_STREAM_NAME_MAX];

@@ -61,8 +61,8 @@ int es_doubts_search(struct es_doubts *d, esdb *db, struct esdb_text event_id, s
     struct esdb_query with_id = all, parked = all;
     with_id.ids = &event_id;
     with_id.id_count = 1;
-    parked.types = &FMT_TEXT(ES_PARKED_TYPE);
-    parked.type_count = 1;
+    parked.types = (const struct esdb_text[]){FMT_TEXT(ES_PARKED_TYPE), FMT_TEXT(ES_FAILING_TYPE)};
+    parked.type_count = 2;
     int rc = es_each_event(db, &with_id, take_event, d, err);
     return rc == 0 ? es_each_event(db, &parked, take_parked, &(struct search){d, event_id}, err) : rc;
 }

@@ -28,7 +28,7 @@ static bool has_wanted_data(const struct search *s, const struct esdb_event *e) 
     if (fmt_name_has_prefix(e->stream_id, FMT_SNAPSHOT_PREFIX))
         return es_snapshot_decode(e, &snapshot) && !snapshot.deletes &&
                wants_any(s, fmt_name_after(e->stream_id, FMT_SNAPSHOT_PREFIX), snapshot.from, snapshot.version);
-    const bool is_copy = fmt_text_is(e->event_type, ES_PARKED_TYPE)
+    const bool is_copy = fmt_text_is(e->event_type, ES_PARKED_TYPE) || fmt_text_is(e->event_type, ES_FAILING_TYPE)
                              ? !e->binary && es_copy_source_read(e->data, &source)
                              : es_copy_source_of(e->stream_id, e->metadata, &source);
     return is_copy && wants_any(s, es_copy_source_stream(&source), source.version, source.version);

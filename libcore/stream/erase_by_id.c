@@ -44,15 +44,17 @@ static int take_if_parked(const struct esdb_event *record, const struct es_id_se
 
 /* A parked record, even a settled one, may be all that is left of an event. It has the id in its data only. */
 static int search_parked(esdb *db, const struct es_id_search *s, struct esdb_error *err) {
-    const struct esdb_text all = FMT_TEXT(FMT_PARKED_PREFIX "*"), type = FMT_TEXT(ES_PARKED_TYPE);
+    const struct esdb_text all = FMT_TEXT(FMT_PARKED_PREFIX "*");
+    const struct esdb_text types[] = {FMT_TEXT(ES_PARKED_TYPE), FMT_TEXT(ES_FAILING_TYPE)};
     struct esdb_query q;
     struct esdb_event e;
     esdb_cursor *c;
     esdb_query_init(&q);
     q.flags = ESDB_WITH_SYSTEM;
     q.streams = &all;
-    q.types = &type;
-    q.stream_count = q.type_count = 1;
+    q.stream_count = 1;
+    q.types = types;
+    q.type_count = sizeof types / sizeof *types;
     int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_REMOVALS, &c, err);
     if (rc < 0)
         return rc;

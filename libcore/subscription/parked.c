@@ -110,7 +110,8 @@ static int find_notice(esdb *db, const struct esdb_parked *p, bool *found, struc
 }
 
 /* An erasure blanks the records that precede it, so none may follow it. ESDB_PAUSED: one may have come in between. */
-static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+static int try_to_record(esdb_subscription *s, const char *type, const struct esdb_parked *p, esdb_batch *b,
+                         struct esdb_error *err) {
     char room[FMT_NAME_ROOM];
     struct es_buffer data = {0};
     struct esdb_receipt receipt;
@@ -127,28 +128,35 @@ static int try_to_park(esdb_subscription *s, const struct esdb_parked *p, esdb_b
     if (rc != 0)
         return rc;
     encode(&data, p, is_notice);
-    rc = es_system_add_next(b, stream_of(es_sub_name(s), room), ESDB_ANY, ES_PARKED_TYPE, &data, err);
+    rc = es_system_add_next(b, stream_of(es_sub_name(s), room), ESDB_ANY, type, &data, err);
     if (rc == 0)
         rc = es_system_append(s->db, b, 0, &receipt, err);
     return rc == ES_SUB_OVERTAKEN ? ESDB_PAUSED : rc;
 }
 
-static int park(esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
-    for (int i = 0; i < ES_SUB_CONFLICTS_MAX; i++) {
-        int rc = try_to_park(s, p, b, err);
-        if (rc != ESDB_PAUSED || (rc = es_sub_catch_up(s, err)) < 0)
-            return rc;
+static int record_failure(esdb_subscription *s, const char *type, const struct esdb_parked *p, struct esdb_error *err) {
+    esdb_batch *b;
+    int rc = esdb_batch_open(&b);
+    if (rc < 0)
+        return es_fail(err, rc, "%s", s->db->path);
+    rc = ESDB_PAUSED;
+    for (int i = 0; rc == ESDB_PAUSED && i < ES_SUB_CONFLICTS_MAX; i++) {
+        rc = try_to_record(s, type, p, b, err);
+        const int caught_up = rc == ESDB_PAUSED ? es_sub_catch_up(s, err) : 0;
+        rc = caught_up < 0 ? caught_up : rc;
     }
-    return es_system_contended(p->stream_id, err);
+    esdb_batch_close(b);
+    return rc == ESDB_PAUSED ? es_system_contended(p->stream_id, err) : rc;
+}
+
+int es_parked_note_failing(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
+    return record_failure(s, ES_FAILING_TYPE, p, err);
 }
 
 int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err) {
     struct esdb_span span = {.op = "park", .store = esdb_path(s->db), .stream = p->stream_id, .name = es_sub_name(s)};
-    esdb_batch *b = NULL;
     esdb_span_start(&span);
-    int rc = esdb_batch_open(&b);
-    rc = rc < 0 ? es_fail(err, rc, "%s", s->db->path) : park(s, p, b, err);
-    esdb_batch_close(b);
+    int rc = record_failure(s, ES_PARKED_TYPE, p, err);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("position", p->position), ES_COUNT("attempt", p->attempts)));
 }
 
@@ -220,7 +228,7 @@ static int put_entry(struct es_buffer *b, struct esdb_parked_entry entry) {
 /* Applies an event of the stream. -ENOMEM. */
 static int follow(struct es_buffer *b, const struct esdb_event *e) {
     uint64_t position;
-    if (!es_json_number(data_of(e), "position", &position))
+    if (!es_json_number(data_of(e), "position", &position) || fmt_text_is(e->event_type, ES_FAILING_TYPE))
         return 0;
     if (fmt_text_is(e->event_type, ES_PARKED_TYPE))
         return put_entry(b, (struct esdb_parked_entry){.position = position, .version = e->version});

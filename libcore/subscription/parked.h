@@ -10,6 +10,8 @@
 /* Like esdb_subscription_park(). ESDB_END: nothing was recorded, because the event was erased or permanently deleted,
  * or is a copy (copies.h) that is stale or no longer exists. */
 int es_parked_add(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
+/* Likewise for an event that keeps failing, and is not parked. See failing.h. */
+int es_parked_note_failing(esdb_subscription *s, const struct esdb_parked *p, struct esdb_error *err);
 
 /* Like esdb_parked_list(), but reads only the records that this handle has not read yet. The list may therefore have entries
  * for which esdb_parked_get() returns ESDB_END. */

@@ -11,7 +11,7 @@ const behind = s => s.lag > 0 ? duration(s.lag_seconds) : '';
 
 function subscriptionRow(line) {
   const s = JSON.parse(line);
-  return el('tr', el('td', link('subscription', {name: s.name}, s.name)), el('td', holderOf(s)),
+  return el('tr', el('td', link('subscription', {name: s.name}, s.name)), el('td', s.failing ? state('bad', 'failing') : holderOf(s)),
     el('td', el('progress', {value: s.lag > 0 ? s.checkpoint / s.head : 1, ariaLabel: 'Progress', title: `position ${s.checkpoint} of ${s.head}`})),
     el('td.number', lagOf(s)), el('td.number', behind(s)), el(`td.number.${s.parked > 0 ? 'bad' : 'quiet'}`, number(s.parked)));
 }
@@ -34,10 +34,18 @@ function parkedRow(line) {
     el('td.number', p.attempts), el('td.lines', p.reason, p.stderr && el('pre.quiet', p.stderr.trimEnd())));
 }
 
+function failingFacts(f) {
+  if (!f) return [];
+  return [['Held up by', el('span', 'position ', f.stream_id ? eventLink(f, f.position) : f.position, `, after at least ${number(f.attempts)} attempts`)],
+    ['Reason', f.reason ? el('div', f.reason, f.stderr && el('pre.quiet', f.stderr.trimEnd())) : null],
+    ['To park it', el('span', 'Stop the consumer, and run: ', el('code', f.park_command))]];
+}
+
 function describe(line) {
   const s = JSON.parse(line);
-  return facts([['Consumer', holderOf(s)], ['Selects', el('code', members(line).get('selector'))], ['Checkpoint', `${s.checkpoint} of ${s.head}`],
-    ['Lag', lagOf(s)], ['Behind by', behind(s) || null], ['Delivered', number(s.delivered)], ['Retried', number(s.retried)],
+  return facts([['Consumer', holderOf(s)], ...failingFacts(s.failing), ['Selects', el('code', members(line).get('selector'))],
+    ['Checkpoint', `${s.checkpoint} of ${s.head}`], ['Lag', lagOf(s)], ['Behind by', behind(s) || null],
+    ['Delivered', number(s.delivered)], ['Retried', number(s.retried)],
     ['Parked', number(s.parked)], ['Created', time(s.created_us)], ['Last saved', time(s.saved_us)]]);
 }
 

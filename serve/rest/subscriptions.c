@@ -282,8 +282,8 @@ static const struct es_option answered[] = {
     {0, "position", "POSITION", "of an event, or several with commas", .flags = ES_REST | ES_REQUIRED | ES_REPEATS},
     {0},
 };
-static const struct es_option why[] = {{0, "reason", "TEXT", "recorded when the event is parked", .flags = ES_REST},
-                                       {0}};
+static const struct es_option why[] = {
+    {0, "reason", "TEXT", "recorded if the event is parked or keeps failing", .flags = ES_REST}, {0}};
 static const struct es_option leasing[] = {
     {0, "lease", "TIME", "from now; 0 gives the events back; default 30s", .flags = ES_REST}, {0}};
 static const struct es_option seeking[] = {
@@ -312,9 +312,8 @@ const struct http_route sv_subscription_routes[] = {
      .parameters = {HTTP_ALL(taking)}, .exposes = "Esdb-Client", .gives = HTTP_LINES, .negotiates = true},
     {"POST", "/subscriptions/{name}/ack", "acknowledgeEvents", "Acknowledge events, in any order", "consume", answer,
      HTTP_HOLDER, .parameters = {HTTP_ALL(holder), HTTP_ALL(answered)}},
-    {"POST", "/subscriptions/{name}/refuse", "refuseEvents",
-     "Have events delivered again later, and parked after five retries", "consume", answer, HTTP_HOLDER,
-     .parameters = {HTTP_ALL(holder), HTTP_ALL(answered), HTTP_ALL(why)}},
+    {"POST", "/subscriptions/{name}/refuse", "refuseEvents", "Have events delivered again later", "consume", answer,
+     HTTP_HOLDER, .parameters = {HTTP_ALL(holder), HTTP_ALL(answered), HTTP_ALL(why)}},
     {"POST", "/subscriptions/{name}/park", "parkEvents", "Park events", "consume", answer, HTTP_HOLDER,
      .parameters = {HTTP_ALL(holder), HTTP_ALL(answered), HTTP_ALL(why)}},
     {"POST", "/subscriptions/{name}/lease", "renewLease", "Extend or end the lease of a client's events", "consume",

@@ -230,3 +230,16 @@ PYTHON
     run esdb-httpd --listen 127.0.0.1:0 --tls-cert old.pem --tls-key new.key
     assert_failure 2
 }
+
+@test "the reason why an event keeps failing is shown only to a token that may read the streams" {
+    events 1 s | esdb-append -q
+    run -123 esdb-tail --name n s --once --backoff 1ms --exec -- false
+    trust
+    start_server
+    grant subscription/read=n
+    expect 200 GET /subscriptions/n
+    assert_json '.failing | keys' '["attempts","park_command","position"]'
+    grant subscription/read=n 'stream/read=*'
+    expect 200 GET /subscriptions/n
+    assert_json .failing.reason 'exit status 1'
+}

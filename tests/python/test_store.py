@@ -182,6 +182,20 @@ def test_failed_events_are_retried_and_parked(store, caplog, group):
     assert 'no ink' in caplog.text
 
 
+def test_without_retries_a_failed_event_is_not_passed(store, caplog):
+    got = []
+    with pytest.raises(libesdb.Incomplete), store.subscribe('sub', 's', once=True, backoff=0.001) as events:
+        for event in events:
+            got.append(event)
+            if event.version == 1:
+                events.fail('no ink')
+    assert ids(got) == 'e0' + ' e1' * 6
+    assert 'has failed 6 times' in caplog.text
+    assert json.loads(tool(store, 'esdb-sub', 'lag', 'sub'))['failing']['reason'] == 'no ink'
+    with store.subscribe('sub', once=True) as events:
+        assert ids(events) == 'e1 e2 e3'
+
+
 def test_statuses(store, tmp_path):
     assert raises(libesdb.SystemFailure, Store.create, store.path).value.errno == errno.EEXIST
     assert Store.create(store.path, exist_ok=True).end_position() == 4

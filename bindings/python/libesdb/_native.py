@@ -74,6 +74,7 @@ AGGREGATE_WITH_ARCHIVE = 4
 
 # Where a consumer begins, and its answers
 FROM_END = UINT64_MAX
+RETRIES_NOT_GIVEN = 2**32 - 1
 HANDLED = 0
 FAILED = 1
 REFUSED = 3

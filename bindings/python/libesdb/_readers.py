@@ -597,7 +597,7 @@ class Subscription(Source):
     def fail(self, reason: str, *, retry: bool = True) -> None:
         """Has the current event delivered again after a delay.
 
-        After the last retry, or without `retry`, it is parked."""
+        It is parked if the subscription's `retries` are used up, or without `retry`."""
         self._is_in_doubt = True
         self._use(self._answer, c.FAILED if retry else c.REFUSED, c.string(reason))
 

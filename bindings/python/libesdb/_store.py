@@ -66,7 +66,6 @@ S = TypeVar("S", bound=Source)
 T = TypeVar("T")
 
 CATCH_UP_SECONDS = 0.005  # about as long as a node lags behind
-RETRIES = 5
 BACKOFF_SECONDS = 1
 
 
@@ -156,12 +155,12 @@ def _location(archive: bool | str | os.PathLike[str]) -> bytes | None:
     return None if isinstance(archive, bool) else c.string(os.fspath(archive))
 
 
-def _check_can_use_bookmark(query: Selection | None, has_own_place: bool, retries: int, backoff: float, auto_ack: bool) -> None:
+def _check_can_use_bookmark(query: Selection | None, has_own_place: bool, retries: int | None, backoff: float, auto_ack: bool) -> None:
     if query is None:
         raise UsageError("after needs a query")
     if has_own_place or as_query(query)._native.partitions > 0:
         raise UsageError("after cannot be used with from_end, restart, group or partition")
-    if (retries, backoff, auto_ack) != (RETRIES, BACKOFF_SECONDS, True):
+    if (retries, backoff, auto_ack) != (None, BACKOFF_SECONDS, True):
         raise UsageError("after cannot be used with retries, backoff or auto_ack: saving the bookmark acknowledges events")
 
 
@@ -489,7 +488,7 @@ class Store:
         once: bool = False,
         from_end: bool = False,
         group: bool = False,
-        retries: int = RETRIES,
+        retries: int | None = None,
         backoff: float = BACKOFF_SECONDS,
         lease: float = 15,
         change: bool = False,
@@ -522,7 +521,7 @@ class Store:
         once: bool = False,
         from_end: bool = False,
         group: bool = False,
-        retries: int = RETRIES,
+        retries: int | None = None,
         backoff: float = BACKOFF_SECONDS,
         lease: float = 15,
         change: bool = False,
@@ -535,6 +534,8 @@ class Store:
         Without a query it must exist. If it exists with another query, `change` replaces that one and keeps the
         position; with `restart` too, it begins again where a new subscription would.
         Without `auto_ack`, an event is delivered again and again until ack() or fail() is called.
+        After fail(), an event is retried until it succeeds; with `once`, the subscription raises Incomplete after five
+        retries. With `retries`, the event is parked after that many instead.
         If no event arrives within `timeout`, the subscription raises Timeout.
         A new start before archived events raises Incomplete, unless archive=False says that only the log counts.
 
@@ -560,7 +561,7 @@ class Store:
         options.tell = audience.tell
         options.tell_context = TELL_CONTEXT
         options.from_position = c.FROM_END if from_end else 0
-        options.retries = c.number(retries, most=c.INT_MAX)
+        options.retries = c.RETRIES_NOT_GIVEN if retries is None else c.number(retries, most=c.INT_MAX)
         options.backoff_ms = c.milliseconds(backoff)
         options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:

@@ -360,6 +360,9 @@ test('subscriptions show their lag and their parked events', async t => {
   await page.goto(url + '#/subscription?name=stock');
   await page.shows(column(4), /exit status 3.*<i>sold out/);
   assert.deepEqual(await onPhone(page), ['Position', 'Reason']);
+  assert.throws(() => tool('tail', ['-S', shop, '--name', 'held', 'stock', '--once', '--backoff', '1ms', '--exec', '--', 'false']), {status: 123});
+  await page.goto(url + '#/subscription?name=held');
+  await page.shows('dl', /at least 6 attempts.*exit status 1.*echo nack/s);
 });
 
 test('a token is asked for, stays out of URLs, limits what is shown, and ends when it is revoked', async t => {
