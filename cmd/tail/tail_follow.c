@@ -358,7 +358,11 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
         t->unchecked_start_us = t->has_from ? t->from.epoch_us : asked.since_us;
     if ((status = cmd_tail_check_doubts()) != 0)
         return status;
-    if ((rc = esdb_cursor_resume(db, &t->q, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
+
+    struct esdb_query followed = t->q;
+
+    followed.flags |= ES_STOPS_BEFORE_DOUBT;
+    if ((rc = esdb_cursor_resume(db, &followed, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
     if (!t->executes)
         follow(t, db, cursor);

@@ -129,7 +129,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
-    q.flags |= ESDB_FOLLOW | ES_READS_UNTIL_DAMAGE;
+    q.flags |= ESDB_FOLLOW | ES_STOPS_BEFORE_DOUBT;
     q.from_position = from_position;
     if (c->until > 0)
         q.to_position = c->until - 1;

@@ -651,6 +651,8 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
         rc = stop_if_stuck(c, err);
     else
         c->damage_place = 0;
+    if (rc == 0)
+        rc = es_cursor_stop_if_in_doubt(c, out, err);
     if (rc < 0)
         c->failure = rc;
     if (rc == ESDB_END) {
@@ -669,7 +671,7 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
 }
 
 void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
-    unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES | ES_READS_UNTIL_DAMAGE) : 0;
+    unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES | ES_STOPS_BEFORE_DOUBT) : 0;
     esdb_query_init(q);
     q->flags = ESDB_ALL | ES_OMITS_SILENTLY | kept | (kept & ESDB_WITH_ERASURES ? 0 : ESDB_WITH_SYSTEM);
     if (c && c->parsing.len > 0)

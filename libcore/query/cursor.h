@@ -74,7 +74,6 @@ struct esdb_cursor {
     uint64_t damage_skipped; /* by merges, key scans and backward scans, which move on before they report it */
     uint64_t damage_place;   /* if the last call reported damage, a checksum of where it ended; otherwise 0 */
     uint64_t lowest_given;   /* the lowest position of a returned event that a tombstone could hide */
-    bool told_doubt;         /* with ES_READS_UNTIL_DAMAGE: the notice was given */
     bool told_damage;        /* a call has returned ESDB_ECORRUPT */
     struct es_merge merge;
     const char *merge_key; /* the name of the index that the merge may use */
@@ -115,6 +114,9 @@ static inline void es_cursor_note_given(struct esdb_cursor *c, const struct esdb
     if (e->position < c->lowest_given && es_is_data_stream(e->stream_id))
         c->lowest_given = e->position;
 }
+
+/* Call before an event is given. ESDB_ECORRUPT: the cursor follows and the event may be deleted, so the cursor has ended before it. */
+int es_cursor_stop_if_in_doubt(struct esdb_cursor *c, const struct esdb_event *e, struct esdb_error *err);
 
 /* For the end of a read: returns ESDB_END, or once ESDB_ECORRUPT if hidden events may have been given. */
 int es_cursor_end_or_doubt(struct esdb_cursor *c, struct esdb_error *err);

@@ -53,7 +53,7 @@ static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, str
 }
 
 int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int timeout_ms, struct esdb_error *err) {
-    if (es_select_waiting(&c->select))
+    if (es_select_waiting(&c->select) && c->left > 0)
         return 0;
     if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)
         return es_fail(err, ESDB_ENOTFOUND, "the end of the range was reached");

@@ -27,9 +27,8 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
  * deliver nothing, or nothing new. */
 #define ES_OMITS_SILENTLY (1u << 28)
 
-/* For subscriptions, which stop at an error. Damage that the cursor has not reached is no error, unless it is known to be in a
- * tombstone: a notice says that hidden events may have been delivered. */
-#define ES_READS_UNTIL_DAMAGE (1u << 27)
+/* As a follower does, the cursor ends with ESDB_ECORRUPT before an event that an unreadable part of the log may have deleted. */
+#define ES_STOPS_BEFORE_DOUBT (1u << 27)
 
 /* No failure for a mistake in the filters (mistakes.h): the caller looks for them itself, or did when it recorded them. */
 #define ES_ALLOWS_MISTAKES (1u << 26)

@@ -190,6 +190,7 @@ static void send_events(struct http_request *r) {
     struct esdb_event e;
     int rc = 0;
 
+    q->flags |= ES_STOPS_BEFORE_DOUBT;
     if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
     while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0 &&

@@ -139,14 +139,26 @@ assert_short_reads_fail() {
     assert_equal "$(esdb-read secret --with-archive --fields event_id | jq -r .event_id | xargs)" 'secret-2 secret-3'
 }
 
-@test "a subscription delivers until it reaches the damage, and says that it is in doubt" {
+@test "a follower stops before an event that the unreadable part may have deleted" {
+    local how
     add customer 3 Registered
     delete_customer
     add later 2 Registered
     spoil_name '$meta:customer'
-    run_split esdb-tail --name mailer --all -t Registered --from start --once --fields event_id
-    assert_equal "$status ${lines[-1]}" '0 {"event_id":"later-2"}'
-    assert_regex "$stderr" 'deleted events may be delivered$'
+    start_server
+    for how in '--name a' '--name b --group' '--name c --exec -- cat' '--name d --warn-at 9' '--name e --upcast' '--cursor-file place' \
+        '--limit 1' '--exec -- cat' '--select .position+now>0' "-S $URL --name f" "-S $URL"; do
+        # shellcheck disable=SC2086 # several words
+        run_split unless_it_hangs esdb-tail --all -t Registered --from start $how
+        assert_equal "$how: $status $output" "$how: 5 "
+        assert_regex "$stderr" 'may have deleted the event at position 0,'
+    done
+    assert_equal "$(esdb-sub info a | jq .checkpoint)" 0
+    assert_file_contains place '^esdb-cursor .* 0$'
+    http GET '/events?follow&from=start&type=Registered'
+    assert_equal "$CODE $(jq .exit_status body)" '500 5'
+    run_split esdb-tail --all -t Registered -n 2 --once --fields event_id
+    assert_equal "$status ${lines[*]}" '0 {"event_id":"later-1"} {"event_id":"later-2"}'
 }
 
 @test "a server reads and appends other streams after a listing has met a damaged name" {
