@@ -150,12 +150,12 @@ static void parse(struct tail *t, struct cmd_args *args) {
     t->last = cmd_number("lines", 10);
     t->from = cmd_from("from");
     t->has_from = cmd_has("from");
-    t->from_last = !t->has_from;
     t->o.limit = cmd_number_in("limit", 1, UINT64_MAX, 0);
     t->o.consume.once = cmd_has("once");
     t->until_end = cmd_has("until-end") || (cmd_has("once") && !cmd_has("name"));
     if (cmd_has("cursor-file"))
         t->cursor_file = cmd_text("cursor-file");
+    t->from_last = !t->has_from && (has_lines || !t->cursor_file);
     for (const struct cmd_given *g = cmd_first("heartbeat"); g; g = cmd_next(g))
         take_heartbeat(t, g);
     take_named_options(t);

@@ -21,8 +21,8 @@ const struct es_option es_tail_follow_options[] = {
     {0, "heartbeat", "[SECONDS]", "print a marker line when caught up, and every SECONDS (10) while idle",
      .flags = ES_REMOTE, .rest_help = "when following: a marker when all was sent, and every SECONDS (10) while idle",
      .other_names = "--keepalive"},
-    {0, "cursor-file", "FILE", "save the position in FILE, and resume from it if it exists", .flags = ES_ON_CLIENT,
-     .other_names = "--state-file --offset-file --position-file --checkpoint-file --bookmark"},
+    {0, "cursor-file", "FILE", "save the position in FILE and resume from it; a new one begins at the start",
+     .flags = ES_ON_CLIENT, .other_names = "--state-file --offset-file --position-file --checkpoint-file --bookmark"},
     {0},
 };
 

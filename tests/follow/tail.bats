@@ -267,6 +267,16 @@ esdb-tail: try 'esdb-tail --help'"
     assert_failure
 }
 
+@test "--cursor-file: a new one begins at the start, unless an option says otherwise" {
+    events 50 s | esdb-append -q
+    first() { esdb-tail s --once --jq .data.n --cursor-file "$@" >out && echo "$(head -n 1 out) $(lines_of out)"; }
+    assert_equal "$(first plain)" '0 50'
+    assert_equal "$(first limited --limit 3)" '0 3'
+    assert_equal "$(first last -n 10)" '40 10'
+    assert_equal "$(first position --from pos:45)" '45 5'
+    assert_equal "$(first end --from end)" ' 0'
+}
+
 @test "--cursor-file stays before damage, and an empty one is ignored" {
     for name in s t u; do events 3 "$name" | esdb-append -q; done
     : >c
