@@ -44,6 +44,7 @@ static const struct cmd_tool tool = {
              "event before position N was printed.\n"
              "The tool stops when its output is closed, and exits with status 0 on SIGINT and SIGTERM;\n"
              "with --once or --limit and no --name, it ends by the signal.\n"
+             "With --name or --cursor-file, an event in a pipe counts as delivered when the reader has taken it.\n"
              "With --exec, exit status 0 acknowledges the event. Arguments may contain {position}, {stream_id},\n"
              "{version}, {event_id}, {event_type}, {epoch_us}, {correlation_id}, {attempt}, {subscription} and\n"
              "{source}; the environment has the same as ESDB_POSITION and so on. In the script of sh -c, use\n"
@@ -200,6 +201,10 @@ static void tell(void *context, const char *text) {
     cmd_message("%s", text);
 }
 
+static bool saves_what_it_prints(const struct tail *t) {
+    return (t->name || t->cursor_file) && !t->executes && !t->acks_by_stdin && !t->o.is_dry_run;
+}
+
 /* A signal is the normal end of a follower, and a subscription continues at its checkpoint. But whoever asked for all events up to
  * the end or a limit must not take a part for the whole. Returns the exit status. */
 static int conclude(const struct tail *t, int status) {
@@ -210,6 +215,8 @@ static int conclude(const struct tail *t, int status) {
         return cmd_finish(ES_EXIT_UNAVAILABLE);
     }
     status = cmd_finish(status); /* the signal may come while the last output is written */
+    if (cmd_pipe_has_lost_reader())
+        cmd_end_by_signal(SIGPIPE);
     if (has_end && cmd_stopped && !cmd_is_served() && (status == 0 || status == ES_EXIT_UNAVAILABLE))
         cmd_end_by_signal(cmd_stopped);
     return status;
@@ -254,7 +261,9 @@ int main(int argc, char **argv) {
     if (db)
         cmd_watch_memory();
     cmd_catch_signals();
-    if (!t.executes)
+    if (saves_what_it_prints(&t) && !cmd_is_served())
+        t.pipe = cmd_pipe_begin(cmd_tail_follows(&t) || t.o.consume.wait);
+    if (!t.executes && !t.pipe)
         cmd_watch_stdout();
     if (db)
         status = t.name ? cmd_tail_named(db, &t) : cmd_tail_follow(db, &t);

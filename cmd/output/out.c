@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -19,6 +18,7 @@
 #include "cmd/config/config.h"
 #include "cmd/output/pager.h"
 #include "cmd/output/records.h"
+#include "cmd/output/write.h"
 #include "cmd/process/served.h"
 #include "cmd/process/write_behind.h"
 #include "format/text/base64.h"
@@ -28,7 +28,6 @@
 
 #define OUT_ROOM (256u << 10)
 #define OUT_FIRST (8u << 10)
-#define STOP_WAIT_MS 200   /* after a signal: how long to wait for a slow reader */
 #define OUT_PIPE (1 << 20) /* a pipe of this size holds four buffers, so that the reader can fall behind */
 #define OUT_PIECE (16u << 10)
 
@@ -118,41 +117,18 @@ struct cmd_out *cmd_stdout(void) {
 
 /* ---- writing ---- */
 
-/* After a signal: writes as much as an active reader accepts, in pieces that cannot block, so that its last line is
- * complete. */
-static ssize_t write_last(const struct cmd_out *out, const char *at, size_t len) {
-    struct pollfd p = {out->fd, POLLOUT, 0};
-
-    if (poll(&p, 1, STOP_WAIT_MS) <= 0) {
-        errno = ETIMEDOUT;
-        return -1;
-    }
-    return write(out->fd, at, len < PIPE_BUF ? len : PIPE_BUF);
-}
-
 static void write_out(struct cmd_out *out, const char *at, size_t len) {
     if (out->sink) {
         out->sink(at, len);
         return;
     }
-    while (len > 0 && !out->failed) {
-        ssize_t n = cmd_stopped ? write_last(out, at, len) : write(out->fd, at, len);
-
-        if (n >= 0) {
-            at += n;
-            len -= (size_t)n;
-        } else if (errno == EPIPE) {
-            cmd_end_by_signal(SIGPIPE); /* the reader is gone */
-        } else if (errno == EAGAIN) {
-            struct pollfd p = {out->fd, POLLOUT, 0}; /* another process made the descriptor non-blocking */
-
-            poll(&p, 1, -1);
-        } else if (errno != EINTR) {
-            out->failed = true;
-            if (!cmd_stopped)
-                cmd_message("writing to standard output: %s", strerror(errno));
-        }
-    }
+    if (out->failed || cmd_write(out->fd, at, len) == len)
+        return;
+    if (errno == EPIPE)
+        cmd_end_by_signal(SIGPIPE); /* the reader is gone */
+    out->failed = true;
+    if (!cmd_stopped)
+        cmd_message("writing to standard output: %s", strerror(errno));
 }
 
 /* Completes the write of the other buffer, if there is one. */

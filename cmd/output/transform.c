@@ -165,6 +165,10 @@ void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e) {
     cmd_print_transformed(out, e, is_next ? es_jq_at_once(jq, e, room, sizeof room) : (struct esdb_text){NULL, 0});
 }
 
+bool cmd_transform_is_busy(void) {
+    return is_running && !es_jq_is_idle(jq);
+}
+
 void cmd_print_flush(struct cmd_out *out) {
     if (is_running)
         take(out, true);

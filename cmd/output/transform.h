@@ -11,7 +11,8 @@ void cmd_transform_begin(void); /* for cmd_print_begin() */
 
 /* With --jq, events are passed to cmd_transform_event(), and the program's output to cmd_print_lines(). */
 void cmd_transform_event(struct cmd_out *out, const struct esdb_event *e);
-bool cmd_output_is_plain(void); /* neither --fields nor a format other than JSON was requested */
+bool cmd_transform_is_busy(void); /* the output for some of those events has yet to come */
+bool cmd_output_is_plain(void);   /* neither --fields nor a format other than JSON was requested */
 
 /* ---- events on which the program fails ---- */
 

@@ -27,6 +27,9 @@ struct tail {
     bool has_failed_select;
     int status;
 
+    const struct es_pipe *pipe; /* NULL: the output is no pipe, or no progress depends on it */
+    struct es_untaken untaken;  /* for the cursor file */
+
     struct es_follower_options o; /* for a command, or a named subscription */
     bool executes;
 
@@ -37,6 +40,7 @@ struct tail {
     bool stands_by;   /* and that another process holds the subscription */
     bool may_leave;   /* a thread watches the node: cmd_tail_leave_with_node() */
     uint64_t printed; /* events not written out yet: at most --max-queue */
+    uint64_t total;   /* events that were printed */
     uint64_t demand;  /* events that --pull may still print */
 
     struct es_follower *follower; /* borrowed, once it delivers */
@@ -82,6 +86,22 @@ void cmd_tail_send_history(esdb *db, uint64_t position);
 
 /* Call before a follower delivers an event. It tells the client of a served tool whether, and in which history, it can continue. */
 void cmd_tail_announce_event(struct tail *t, uint64_t position);
+
+/* ---- progress that waits for the reader of a pipe (tail_pipe.c) ---- */
+
+/* Takes over standard output if it is a pipe, and otherwise returns NULL. may_idle: the tool must also stop if the reader goes away
+ * with nothing left to read, until cmd_pipe_expect_end(). */
+const struct es_pipe *cmd_pipe_begin(bool may_idle);
+void cmd_pipe_expect_end(void);
+
+/* The same in a served tool. What earlier runs have left in the client's pipe counts as printed. */
+const struct es_pipe *cmd_pipe_begin_served(void);
+
+/* In the client: adds the packet that answers RUN_ASK_UNREAD. */
+void cmd_pipe_answer(struct esdb_text question, struct es_buffer *answer);
+
+bool cmd_pipe_is_cut(void);          /* some output was not written, and no more will be */
+bool cmd_pipe_has_lost_reader(void); /* that has stopped the tool, which must end by SIGPIPE */
 
 /* ---- following ---- */
 

@@ -139,6 +139,7 @@ static void print_more(struct acked *a) {
     while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
         a->t->demand -= a->t->pull;
         cmd_tail_print_event(cmd_stdout(), &taken.event);
+        es_follower_note_printed(a->f, taken.event.position);
     }
     es_follower_write_out(a->f, !a->t->acks_by_stdin);
 }
@@ -161,6 +162,7 @@ bool cmd_tail_read_answers(struct tail *t, struct es_follower *f) {
         wait_for_more(&a);
     while (!has_failed(&a) && !a.ended && poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, 0) > 0)
         take_input(&a); /* what was acknowledged before the signal counts */
+    es_follower_await_reader(f);
     cmd_print_on_nothing(NULL, NULL);
     return a.ended;
 }

@@ -1,6 +1,7 @@
 /* tail_follow.c: esdb-tail without a name: prints the last events, then new ones, or passes them to a command. See
  * tail.h. */
 #include <poll.h>
+#include <stdlib.h>
 
 #include "cmd/output/transform.h"
 #include "cmd/process/served.h"
@@ -111,7 +112,20 @@ static void print_heartbeat(const esdb_cursor *cursor) {
     cmd_print_record(b);
 }
 
-/* Saves the bookmark in the cursor file, after everything before it was written out. False: that failed. */
+static void send_bookmark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
+    cmd_tail_send_bookmark(db, cursor, esdb_cursor_position(cursor),
+                           t->status == 0 && !t->has_failed_select && !t->has_used_limit);
+}
+
+/* Returns how many events are still in the pipe after that wait. A client holds its output back until it gets a bookmark. */
+static size_t look_at_reader(struct tail *t, esdb_cursor *cursor, int wait_ms) {
+    if (es_untaken_count(&t->untaken) == 0 || cmd_print_written() != 0)
+        return 0;
+    send_bookmark(t, t->db, cursor);
+    return es_untaken_update(&t->untaken, wait_ms);
+}
+
+/* Saves the bookmark in the cursor file, after everything before it was written out and has left a pipe. False: that failed. */
 static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
     struct esdb_bookmark b = t->stuck;
     uint64_t end;
@@ -120,6 +134,14 @@ static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
         return true;
     if (!t->is_stuck)
         esdb_cursor_bookmark(cursor, &b);
+    if (look_at_reader(t, cursor, 0) > 0 && es_untaken_at(&t->untaken, 0)->position < b.position) {
+        const uint64_t checked = b.checked;
+
+        b = cmd_tail_bookmark(db, cursor, es_untaken_at(&t->untaken, 0)->position);
+        b.checked = checked;
+        if (t->has_cursor && b.position == t->saved.position)
+            return true;
+    }
     if (t->has_cursor && b.position == t->saved.position && (b.checked == t->saved.checked || b.checked <= b.position))
         return true;
     if (b.position == t->q.from_position && esdb_end_position(db, &end, NULL) == 0 && b.position > end)
@@ -133,9 +155,14 @@ static bool keep_cursor(struct tail *t, esdb *db, esdb_cursor *cursor) {
     return true;
 }
 
-static void send_bookmark(const struct tail *t, esdb *db, esdb_cursor *cursor) {
-    cmd_tail_send_bookmark(db, cursor, esdb_cursor_position(cursor),
-                           t->status == 0 && !t->has_failed_select && !t->has_used_limit);
+/* Waits until the reader of a pipe has taken all events or a signal comes, and saves its progress meanwhile. False: that failed. */
+static bool await_reader(struct tail *t, esdb_cursor *cursor) {
+    while (!cmd_stopped && look_at_reader(t, cursor, ES_PIPE_GRACE_MS) > 0)
+        if (!keep_cursor(t, t->db, cursor))
+            return false;
+    if (cmd_stopped)
+        look_at_reader(t, cursor, ES_PIPE_GRACE_MS);
+    return keep_cursor(t, t->db, cursor);
 }
 
 /* Waits while it is far behind and memory pressure is critical. */
@@ -172,6 +199,11 @@ static bool wait_for_more(struct tail *t, esdb *db, esdb_cursor *cursor, uint64_
         cmd_link_watch();
         if (cmd_stopped || is_in_doubt())
             return false;
+        if (es_untaken_count(&t->untaken) > 0) {
+            if (!keep_cursor(t, db, cursor))
+                return false;
+            send_bookmark(t, db, cursor); /* the client writes the file then */
+        }
         cmd_tail_watch_node(db, true, &timeout_ms);
         rc = es_cursor_wait_for_own(cursor, timeout_ms, err);
         wait_for_memory(db, cursor);
@@ -190,6 +222,8 @@ static int print_next(struct tail *t, esdb_cursor *cursor, struct esdb_event *e,
         es_warn(ES_WARN_REMOVED_EVENTS, "%s", err->text);
     if (rc == 0 && !is_in_doubt())
         cmd_tail_print_event(cmd_stdout(), e);
+    if (rc == 0 && !is_in_doubt() && es_untaken_add(&t->untaken, e->position, 0) != 0)
+        exit(cmd_report(-ENOMEM, NULL));
     if (!is_in_doubt())
         return rc;
     if (!t->is_stuck) {
@@ -224,7 +258,9 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     while (!cmd_stopped && !out->failed) {
         while ((rc = print_next(t, cursor, &e, &err)) == 0) {
             t->has_used_limit = t->o.limit > 0;
-            if (++printed == t->o.limit || cmd_stopped || out->failed)
+            if (++printed == t->o.limit)
+                cmd_pipe_expect_end();
+            if (printed == t->o.limit || cmd_stopped || out->failed)
                 break;
             if ((bytes += e.data.len + e.metadata.len + 200) >= BOOKMARK_BYTES) {
                 send_bookmark(t, db, cursor);
@@ -232,7 +268,8 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
             }
             if (printed % SAVE_EVENTS != 0)
                 continue;
-            if (!keep_cursor(t, db, cursor))
+            if (es_untaken_count(&t->untaken) >= ES_UNTAKEN_MAX ? !await_reader(t, cursor)
+                                                                : !keep_cursor(t, db, cursor))
                 return;
             wait_for_memory(db, cursor);
         }
@@ -256,8 +293,18 @@ static void follow(struct tail *t, esdb *db, esdb_cursor *cursor) {
     }
     if (is_in_doubt())
         t->status = cmd_tail_check_doubts();
-    keep_cursor(t, db, cursor);
+    await_reader(t, cursor);
     hint_at_start(t, db);
+}
+
+/* A client that has connected again continues at its last bookmark, but its file may be further back. The file stays as it is until
+ * the reader has taken the earlier output. 0 or a code. */
+static int use_pipe(struct tail *t) {
+    t->untaken.pipe = cmd_is_served() ? cmd_pipe_begin_served() : t->pipe;
+    if (!cmd_is_served() || !t->untaken.pipe || !t->has_cursor || t->untaken.pipe->count_printed() == 0)
+        return 0;
+    t->saved = (struct esdb_bookmark){0};
+    return es_untaken_add(&t->untaken, 0, 0);
 }
 
 static void watch(void *context, int *timeout_ms) {
@@ -364,10 +411,11 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     followed.flags |= ES_STOPS_BEFORE_DOUBT;
     if ((rc = esdb_cursor_resume(db, &followed, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
-    if (!t->executes)
-        follow(t, db, cursor);
-    else
+    if (t->executes)
         t->status = execute(t, db, cursor);
+    else if ((t->status = cmd_report(use_pipe(t), NULL)) == 0)
+        follow(t, db, cursor);
+    es_buffer_release(&t->untaken.events);
     status = cmd_report_select(cursor);
     if (t->status == 0)
         t->status = status;

@@ -106,6 +106,8 @@ static int print(void *context, const struct esdb_event *e) {
 
     cmd_lease_note_output(true);
     cmd_tail_announce_event(t, e->position);
+    if (++t->total == t->o.limit)
+        cmd_pipe_expect_end();
     cmd_tail_print_event(out, e);
     if (t->o.has_queue_max && ++t->printed >= t->o.queue.max)
         write_printed(t);
@@ -139,6 +141,9 @@ static int deliver(struct tail *t, struct es_follower *f) {
     int of_commands = 0;
 
     t->follower = f;
+    if (cmd_is_served())
+        t->pipe = cmd_pipe_begin_served();
+    es_follower_use_pipe(f, t->pipe);
     if (!t->o.is_dry_run)
         cmd_transform_keep_failures();
     if (t->executes)

@@ -29,6 +29,7 @@ struct following {
     struct es_buffer held;       /* packets since the last bookmark */
     bool is_established;         /* a run has begun to follow */
     bool was_served;             /* a run has begun to follow, or to stand by */
+    bool has_asked;              /* this run takes account of what the reader of the pipe has taken */
     uint64_t began_ms;
     bool can_continue, is_interrupted, is_stopping;
 
@@ -40,7 +41,14 @@ struct following {
 /* ---- packets ---- */
 
 static void carry_out(struct following *f, const struct sv_packet *p) {
+    if (p->type == RUN_MESSAGE && cmd_pipe_has_lost_reader())
+        return;
     cmd_run_show(&f->run, p);
+    if (cmd_pipe_is_cut() && !f->has_asked) { /* the server would take the output for delivered */
+        if (cmd_pipe_has_lost_reader())
+            cmd_end_by_signal(SIGPIPE);
+        exit(cmd_finish(0));
+    }
     if (p->type == RUN_CURSOR && f->t->cursor_file && cmd_tail_cursor_write(f->t->cursor_file, p->text) != 0)
         exit(cmd_finish(ES_EXIT_SYSTEM));
 }
@@ -109,11 +117,13 @@ static int begin(struct following *f) {
     cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "STAY_STOPPED", f->is_established ? NULL : getenv("ESDB_STAY_STOPPED"));
     cmd_add_variable(&request, "TO_JOURNAL", !f->is_established && cmd_prints_to_journal() ? "1" : NULL);
+    cmd_add_variable(&request, "TO_PIPE", t->pipe ? "1" : NULL);
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
     f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());
     rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
     es_buffer_release(&request);
     f->held.len = 0;
+    f->has_asked = false;
     return rc;
 }
 
@@ -149,6 +159,20 @@ static int wait_for_more(struct following *f) {
     return f->is_established && f->run.id[0] ? cmd_run_stop(&f->run) : -ECANCELED;
 }
 
+/* Questions may follow one another without a pause, so a signal is passed on here too. */
+static int answer_about_pipe(struct following *f, struct esdb_text question) {
+    struct es_buffer answer = {0};
+
+    f->has_asked = true;
+    cmd_pipe_answer(question, &answer);
+    cmd_notify_alive(&(int){0});
+
+    int rc = cmd_run_control(&f->run, cmd_buffer_text(&answer));
+
+    es_buffer_release(&answer);
+    return rc == 0 && cmd_stopped && !f->is_stopping ? wait_for_more(f) : rc;
+}
+
 static int follow_once(struct following *f) {
     struct sv_packet p;
     int rc = begin(f);
@@ -159,6 +183,8 @@ static int follow_once(struct following *f) {
         } else if (rc == 0 && p.type == RUN_CALLS && f->t->executes) {
             cmd_cloudevents_set_store_id(p.text);
             rc = cmd_tail_call(f->t, &f->run, take_packet, f);
+        } else if (rc == 0 && p.type == RUN_ASK_UNREAD && f->t->pipe) {
+            rc = answer_about_pipe(f, p.text);
         } else if (rc == 0) {
             take_packet(f, &p);
             if (p.type == RUN_OUTPUT_CONFIRMED)
@@ -186,7 +212,8 @@ static bool is_worth_another(const struct following *f, int rc) {
 
 /* A signal is the normal end of a follower, also of one that a server is just starting, but not of one that has only waited. */
 static int conclude_after_signal(const struct following *f) {
-    if (f->was_served || (f->run.id[0] && es_monotonic_ms() - f->began_ms < ES_USUAL_WAIT_MS))
+    if (f->was_served || cmd_pipe_has_lost_reader() ||
+        (f->run.id[0] && es_monotonic_ms() - f->began_ms < ES_USUAL_WAIT_MS))
         return 0;
     cmd_message("%s: stopped before the store was available; no events were read", cmd_address()->text);
     return ES_EXIT_UNAVAILABLE;

@@ -252,15 +252,24 @@ int es_consumer_write_out(struct es_consumer *c) {
 static int write_checkpoint(struct es_consumer *c, uint64_t position) {
     assert(c->sub && !c->group);
 
-    bool lazy = c->unsaved == 0 && c->more.warned == 0;
-    int rc = es_queue_save(c, c->sub, 0, position, &c->more, lazy ? ESDB_SAVE_LAZY : 0);
+    struct esdb_subscription_counts more = c->more;
+    const uint64_t untaken = es_consumer_hold_back(c, 0, &position, &more);
+    const bool lazy = c->unsaved == 0 && c->more.warned == 0;
+
+    if (untaken > 0)
+        c->since_ms = es_monotonic_ms();
+    if (untaken > 0 && position <= c->saved && more.warned + more.parked + more.retried == 0 &&
+        !es_queue_dropped_of(c, 0))
+        return esdb_subscription_look(c->sub, &c->err); /* the reader has taken nothing new */
+
+    int rc = es_queue_save(c, c->sub, 0, position, &more, lazy ? ESDB_SAVE_LAZY : 0);
 
     if (rc != 0)
         return rc;
     c->saved = position > c->saved ? position : c->saved;
-    c->unsaved = 0;
+    c->unsaved = untaken;
     c->recorded_ms = es_monotonic_ms();
-    c->more = (struct esdb_subscription_counts){0};
+    c->more = (struct esdb_subscription_counts){.delivered = c->more.delivered - more.delivered};
     return 0;
 }
 

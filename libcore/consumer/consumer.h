@@ -77,6 +77,7 @@ struct es_consumer {
     uint64_t attended_ms;                 /* when es_consumer_attend() last ran */
     struct es_retries retries;
     struct es_replay replay;
+    struct es_untaken untaken; /* of es_consumer_print(); `part` is that of a group, or 0 */
     /* An event that the cursor has returned, and that counts as unread because a retry comes before it. */
     struct es_put_back {
         uint64_t position;   /* 0: none */
@@ -245,6 +246,12 @@ int es_consumer_result(struct es_consumer *c, int rc, struct esdb_error *err);
 
 /* Prints events until it is stopped or, with `once`, finished (consumer_print.c). Does not save the last checkpoint. */
 int es_consumer_print(struct es_consumer *c, const struct es_printer *p);
+/* Writes out what was printed, and waits until the reader of a pipe has taken it. A signal cuts that short. */
+int es_consumer_await_reader(struct es_consumer *c);
+/* For a checkpoint of a partition of a group, or of the whole (0): lowers *position to the first event that is still in the pipe, and
+ * takes those events out of `more`. Returns their number. */
+uint64_t es_consumer_hold_back(struct es_consumer *c, uint32_t part, uint64_t *position,
+                               struct esdb_subscription_counts *more);
 
 /* ---- events that do not match (consumer_passed.c) ---- */
 

@@ -187,7 +187,15 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
         return 0;
     if (!c->group->cap && (rc = es_consumer_write_out(c)) != 0)
         return rc;
-    rc = es_queue_save(c, p->sub, number_of(c, p), position, &p->more, flags | (lazy ? ESDB_SAVE_LAZY : 0));
+
+    struct esdb_subscription_counts more = p->more;
+    const uint64_t untaken = es_consumer_hold_back(c, number_of(c, p), &position, &more);
+
+    if (untaken > 0)
+        p->since_ms = es_monotonic_ms();
+    if (untaken > 0 && position == p->saved && more.warned + more.parked + more.retried == 0 && !dropped)
+        return 0; /* the reader has taken nothing new */
+    rc = es_queue_save(c, p->sub, number_of(c, p), position, &more, flags | (lazy ? ESDB_SAVE_LAZY : 0));
     if (is_lost(rc) && is_lost(esdb_subscription_look(p->sub, NULL))) { /* a time-out has the same code */
         es_queue_forget(c, number_of(c, p));
         c->group->changed = true;
@@ -197,8 +205,8 @@ static int save(struct es_consumer *c, struct part *p, unsigned flags) {
     if (rc != 0)
         return rc;
     p->saved = position;
-    p->unsaved = 0;
-    p->more = (struct esdb_subscription_counts){0};
+    p->unsaved = untaken;
+    p->more = (struct esdb_subscription_counts){.delivered = p->more.delivered - more.delivered};
     return 0;
 }
 
@@ -323,14 +331,15 @@ static void give_back(struct es_consumer *c, struct part *p) {
     c->group->held--;
 }
 
-/* Releases leaving partitions without events in flight. */
+/* Releases leaving partitions without events in flight or in the pipe. */
 static int give_back_idle(struct es_consumer *c) {
     int rc = 0;
 
     for (int i = 0; i < PARTS && rc == 0; i++) {
         struct part *p = &c->group->part[i];
 
-        if (p->leaving && p->open_count == 0 && p->retrying == 0 && (rc = save(c, p, 0)) == 0)
+        if (p->leaving && p->open_count == 0 && p->retrying == 0 && (rc = save(c, p, 0)) == 0 &&
+            es_untaken_limit(&c->untaken, number_of(c, p), &(uint64_t){0}) == 0)
             give_back(c, p);
     }
     return rc;

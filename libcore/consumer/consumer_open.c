@@ -255,6 +255,7 @@ int es_consumer_open(struct es_consumer *c) {
 }
 
 void es_consumer_close(struct es_consumer *c) {
+    es_buffer_release(&c->untaken.events);
     es_group_close(c);
     es_queue_close(c);
     esdb_cursor_close(c->put_back.cursor);

@@ -263,6 +263,12 @@ int es_consumer_retried(struct es_consumer *c, uint64_t position) {
 
 int es_consumer_retried_all(struct es_consumer *c) {
     struct es_retries *r = &c->retries;
+
+    for (size_t i = 0; i < es_untaken_count(&c->untaken); i++) /* these stay marked for a retry */
+        forget_retry(c, es_untaken_at(&c->untaken, i)->position);
+    if (r->count == 0)
+        return 0;
+
     int rc = es_parked_mark_all(c->db, es_consumer_name(c), r->open, r->count, ESDB_PARKED_DONE, &c->err);
 
     while (r->count > 0)

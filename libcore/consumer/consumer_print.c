@@ -1,5 +1,8 @@
 /* consumer_print.c: the loop for events that are processed once printed. The checkpoint advances after the lines before it
- * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. */
+ * were written out. Nothing is in flight, so that an event costs no allocation and no look at the clock. In a pipe,
+ * the checkpoint also stays before the events that the reader has not taken (untaken.h). */
+#include <sys/param.h>
+
 #include "libcore/consumer/consumer.h"
 #include "libcore/consumer/consumer_wait.h"
 #include "libcore/consumer/rereader.h"
@@ -9,6 +12,8 @@
 
 #define ATOMIC_WRITE 4096 /* bytes that a pipe accepts at once if it accepts any */
 #define CLOCK_EVENTS 64   /* between two checks of the clock */
+
+#define RETRY UINT32_MAX /* in place of the partition of an untaken event: no checkpoint waits for it */
 
 struct printing {
     struct es_consumer *c;
@@ -48,11 +53,54 @@ static int wait_for_reader(struct es_consumer *c, const struct es_printer *p) {
     return rc;
 }
 
-/* Writing it out may park the event again, if --jq fails on it. */
-static int settle_replayed(struct es_consumer *c, uint64_t position) {
+/* ---- pipes ---- */
+
+uint64_t es_consumer_hold_back(struct es_consumer *c, uint32_t part, uint64_t *position,
+                               struct esdb_subscription_counts *more) {
+    es_untaken_update(&c->untaken, 0);
+
+    const uint64_t count = es_untaken_limit(&c->untaken, part, position);
+
+    more->delivered -= MIN(count, more->delivered);
+    return count;
+}
+
+int es_consumer_await_reader(struct es_consumer *c) {
     int rc = es_consumer_write_out(c);
 
-    return rc == 0 && es_replay_is_delivering(&c->replay, position) ? es_consumer_retried(c, position) : rc;
+    while (rc == 0 && !es_consumer_stopped(c) && es_untaken_update(&c->untaken, ES_PIPE_WAIT_MS) > 0)
+        es_consumer_show_alive(c, &(int){0});
+    if (rc == 0)
+        es_untaken_update(&c->untaken, ES_PIPE_GRACE_MS);
+    return rc;
+}
+
+/* Waits until the pipe is empty. Meanwhile it scans new events, and saves what the reader has taken. */
+static int let_reader_catch_up(struct es_consumer *c) {
+    int rc = es_untaken_count(&c->untaken) > 0 ? write_until(c, es_consumer_position(c)) : 0;
+
+    while (rc == 0 && !es_consumer_stopped(c) && es_untaken_update(&c->untaken, ES_PIPE_WAIT_MS) > 0) {
+        es_consumer_more(c);
+        if ((rc = es_cursor_renew(c->cursor, &c->err)) == 0 && (rc = es_queue_look(c)) == 0)
+            rc = attend(c, &(int){0});
+    }
+    return rc;
+}
+
+/* A crash must not repeat more events than lie between two checkpoints, so no more than that may be unsaved. */
+static bool is_far_ahead_of_reader(const struct es_consumer *c) {
+    return c->unsaved >= c->o->save_events || es_untaken_count(&c->untaken) >= MIN(c->o->save_events, ES_UNTAKEN_MAX);
+}
+
+/* ---- the loop ---- */
+
+/* Writing it out may park the event again, if --jq fails on it. */
+static int settle_replayed(struct es_consumer *c, uint64_t position) {
+    int rc = es_consumer_await_reader(c);
+
+    if (rc != 0 || es_untaken_count(&c->untaken) > 0)
+        return rc;
+    return es_replay_is_delivering(&c->replay, position) ? es_consumer_retried(c, position) : 0;
 }
 
 static int print(struct es_consumer *c, const struct es_printer *p, const struct esdb_event *e) {
@@ -62,9 +110,13 @@ static int print(struct es_consumer *c, const struct es_printer *p, const struct
         return ESDB_EINCOMPLETE;
     c->taken++;
     es_consumer_counts(c, e->stream_id)->delivered++;
+    if (rc == 0)
+        rc = es_untaken_add(&c->untaken, e->position, c->group ? esdb_partition(e->stream_id, ESDB_GROUP_PARTS) : 0);
     if (rc == 0 && es_replay_is_delivering(&c->replay, e->position))
         rc = settle_replayed(c, e->position);
     es_consumer_settle(c, e->stream_id, e->position);
+    if (rc == 0 && is_far_ahead_of_reader(c))
+        rc = let_reader_catch_up(c);
     if (rc == 0 && (c->unsaved >= c->o->save_events || (c->group ? c->settled : c->unsaved) % CLOCK_EVENTS == 0))
         rc = attend(c, &timeout_ms);
     return rc == 0 && c->queue ? wait_for_reader(c, p) : rc;
@@ -87,7 +139,7 @@ static int print_retry(void *context, const struct esdb_event *e) {
         es_group_retry(s->c, e->stream_id);
         es_group_settle(s->c, e->stream_id, e->position, false);
     }
-    return 0;
+    return es_untaken_add(&s->c->untaken, e->position, RETRY);
 }
 
 /* Prints parked events that must be delivered again. ESDB_PAUSED: there may be more. */
@@ -103,7 +155,7 @@ static int print_retries(struct printing *s) {
         return given;
     if (es_consumer_stop_if_in_doubt(c, es_consumer_position(c)) != 0)
         return ESDB_EINCOMPLETE;
-    if (c->retries.count > 0 && ((rc = es_consumer_write_out(c)) != 0 || (rc = es_consumer_retried_all(c)) != 0))
+    if (c->retries.count > 0 && ((rc = es_consumer_await_reader(c)) != 0 || (rc = es_consumer_retried_all(c)) != 0))
         return rc;
     return given;
 }
@@ -119,6 +171,8 @@ static int idle(struct printing *s) {
         rc = attend(c, &timeout_ms);
         return rc != 0 ? rc : es_cursor_renew(c->cursor, &c->err);
     }
+    if (!es_consumer_follows(c) && (rc = let_reader_catch_up(c)) != 0)
+        return rc;
     rc = es_consumer_finished(c);
     s->is_finished = rc > 0;
     if (rc != 0 || (rc = attend(c, &timeout_ms)) != 0 || es_consumer_again(c))
@@ -127,6 +181,8 @@ static int idle(struct printing *s) {
         es_consumer_nap(timeout_ms);
         return 0;
     }
+    if (es_untaken_count(&c->untaken) > 0)
+        es_wait_at_most(&timeout_ms, MAX(c->o->save_ms, ES_PIPE_WAIT_MS));
     /* With a queue, only the scout follows the log. */
     if (es_consumer_cursor(c) != c->cursor && (rc = es_cursor_renew(c->cursor, &c->err)) != 0)
         return rc;

@@ -3,6 +3,7 @@
 #ifndef ES_CONSUMER_DELIVERY_H
 #define ES_CONSUMER_DELIVERY_H
 
+#include "libcore/consumer/untaken.h"
 #include "libcore/esdb.h"
 #include "libcore/subscription/park_mode.h"
 

@@ -12,6 +12,8 @@ struct es_follower {
     struct esdb_consumer t;
     const struct es_follower_options *o;
     const struct es_delivery *last; /* for es_follower_take(); NULL: there was an answer since */
+    struct es_untaken untaken;      /* printed events in flight; es_consumer_print() has a list of its own */
+    size_t unwritten;               /* the last of them, which were printed since es_follower_write_out() */
     bool prints, is_stuck;
     int failure;
     struct esdb_error err;
@@ -70,6 +72,7 @@ void es_follower_close(struct es_follower *f) {
         f->t.c.cursor = NULL;
     es_progress_seal(&f->t);
     es_pull_close(&f->t);
+    es_buffer_release(&f->untaken.events);
     free(f);
 }
 
@@ -124,20 +127,80 @@ int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e
     return f->prints ? es_consumer_park_unprinted(&f->t.c, e, reason) : es_pull_park_unprinted(&f->t, e, reason);
 }
 
+/* ---- pipes ---- */
+
+void es_follower_use_pipe(struct es_follower *f, const struct es_pipe *pipe) {
+    f->untaken.pipe = pipe;
+}
+
+void es_follower_note_printed(struct es_follower *f, uint64_t position) {
+    if (f->untaken.pipe && note(f, es_untaken_add(&f->untaken, position, 0)) == 0)
+        f->unwritten++;
+}
+
+/* Answers the events that the reader has taken. Returns whether others remain. */
+static bool settle_taken(struct es_follower *f, int wait_ms) {
+    const size_t count = es_untaken_find_taken(&f->untaken, wait_ms);
+
+    for (size_t i = 0; i < count; i++)
+        es_follower_answer(f, 1, es_untaken_at(&f->untaken, i)->position, ESDB_HANDLED, NULL);
+    es_untaken_remove(&f->untaken, count);
+    return es_untaken_count(&f->untaken) > 0;
+}
+
+/* After these failures, all that came before them still counts. After others, such as an overflow, the reader is not waited for. */
+static bool may_wait_for_reader(const struct es_follower *f) {
+    return f->failure == 0 || f->failure == ESDB_ECORRUPT || f->failure == ESDB_EINVALID ||
+           f->t.c.stuck.code == ESDB_EINCOMPLETE;
+}
+
+void es_follower_await_reader(struct es_follower *f) {
+    while (may_wait_for_reader(f) && !es_consumer_stopped(&f->t.c) && settle_taken(f, ES_PIPE_WAIT_MS))
+        es_consumer_show_alive(&f->t.c, &(int){0});
+    settle_taken(f, ES_PIPE_GRACE_MS);
+}
+
+/* As in consumer_print.c, no more events may be unsaved than lie between two checkpoints. */
+static bool is_far_ahead_of_reader(const struct es_follower *f) {
+    const uint64_t count = es_untaken_count(&f->untaken);
+
+    return count > 0 && count + f->t.c.unsaved >= f->o->consume.save_events;
+}
+
+/* Call before waiting for events. If nothing but the reader can bring the follower any further, this waits for it instead. */
+static void attend_to_reader(struct es_follower *f, int *timeout_ms) {
+    if (es_untaken_count(&f->untaken) == 0)
+        return;
+
+    const bool is_held_up =
+        is_far_ahead_of_reader(f) || es_pull_is_full(&f->t) || (f->t.at_end && !es_consumer_follows(&f->t.c));
+
+    settle_taken(f, is_held_up ? ES_PIPE_WAIT_MS : 0);
+    es_wait_at_most(timeout_ms, is_held_up ? 0 : ES_PIPE_WAIT_MS);
+}
+
 /* ---- whole loops ---- */
 
-/* Settles each event before it takes the next, so that none overtakes an event that is parked. */
+/* Writes out each event before it takes the next, so that none overtakes an event that is parked. */
 static void print_one_by_one(struct es_follower *f, const struct es_printer *p) {
     struct es_taken_event taken;
 
     while (f->failure == 0 && !f->t.has_stopped) {
         if (es_follower_take(f, 1, false, &taken)) {
-            if (note(f, p->print(f->t.c.hooks.context, &taken.event)) == 0)
-                es_follower_write_out(f, true);
-        } else if (f->failure == 0 && note(f, es_pull_wait(&f->t, ES_CONSUMER_SLICE_MS)) == ESDB_END) {
-            return;
+            if (note(f, p->print(f->t.c.hooks.context, &taken.event)) != 0)
+                break;
+            es_follower_note_printed(f, taken.event.position);
+            es_follower_write_out(f, true);
+            continue;
         }
+
+        int timeout_ms = ES_CONSUMER_SLICE_MS;
+
+        attend_to_reader(f, &timeout_ms);
+        if (f->failure == 0 && note(f, es_pull_wait(&f->t, timeout_ms)) == ESDB_END)
+            break;
     }
+    es_follower_await_reader(f);
 }
 
 void es_follower_print(struct es_follower *f, const struct es_printer *p) {
@@ -150,7 +213,10 @@ void es_follower_print(struct es_follower *f, const struct es_printer *p) {
         return;
     }
     f->prints = true;
+    f->t.c.untaken.pipe = f->untaken.pipe;
     note(f, es_consumer_print(&f->t.c, p));
+    if (es_untaken_count(&f->t.c.untaken) > 0 && may_wait_for_reader(f))
+        note(f, es_consumer_await_reader(&f->t.c));
 }
 
 int es_follower_check_command(const struct es_follower_options *o) {
@@ -180,6 +246,8 @@ int es_follower_run_commands_for(const struct es_follower_options *o, const stru
 
 /* Without commands there is no order to keep, so that an event that waits can be taken at once. */
 static bool has_room(const struct es_follower *f) {
+    if (is_far_ahead_of_reader(f))
+        return false;
     return !es_pull_is_full(&f->t) || (es_pull_waiting(&f->t) > 0 && !has_commands(f));
 }
 
@@ -228,8 +296,20 @@ uint64_t es_follower_find(const struct es_follower *f, uint64_t position, struct
 
 void es_follower_write_out(struct es_follower *f, bool settles) {
     note(f, es_consumer_write_out(&f->t.c));
+
+    const bool is_in_doubt = es_consumer_is_strict(&f->t.c) && es_audience_check(es_audience(), NULL) != 0;
+
+    if (f->failure != 0 || is_in_doubt) { /* the last events never count, but the earlier ones may */
+        f->untaken.events.len -= f->unwritten * sizeof(struct es_untaken_event);
+        es_follower_await_reader(f);
+    }
+    f->unwritten = 0;
     note(f, es_consumer_stop_if_in_doubt(&f->t.c, es_pull_position(&f->t)));
     f->last = NULL;
+    if (f->untaken.pipe) {
+        settle_taken(f, 0);
+        return;
+    }
     for (struct es_delivery *d = f->t.flight.oldest, *newer; d && settles && f->failure == 0; d = newer) {
         newer = d->newer;
         if (d->client)
@@ -238,6 +318,7 @@ void es_follower_write_out(struct es_follower *f, bool settles) {
 }
 
 int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeout_ms) {
+    attend_to_reader(f, timeout_ms);
     if (f->failure != 0 || note(f, es_pull_rest(&f->t, timeout_ms)) != 0 || !wants_more || !has_room(f))
         return -1;
     if (!f->t.at_end)

@@ -69,6 +69,9 @@ void es_follower_retry_saving(struct es_follower *f);
  * function, and try the event again when it is next called. */
 int es_follower_park_unprinted(struct es_follower *f, const struct esdb_event *e, struct esdb_text reason);
 
+/* Call before printing into a pipe: an event then counts as written out only when the reader has taken it. NULL: no pipe. */
+void es_follower_use_pipe(struct es_follower *f, const struct es_pipe *pipe);
+
 /* ---- until it is stopped, fails or, with `once` or a limit, is finished ---- */
 
 void es_follower_print(struct es_follower *f, const struct es_printer *p);
@@ -97,8 +100,11 @@ void es_follower_retry_batch(struct es_follower *f, uint64_t client, uint64_t po
 /* Returns the position of the oldest event without an answer that has this position or this id; UINT64_MAX: none. */
 uint64_t es_follower_find(const struct es_follower *f, uint64_t position, struct esdb_text event_id);
 
-/* Calls write_out(). settles: then all events that were taken count as handled. */
+/* Calls write_out(). settles: then all events that were taken count as handled, or in a pipe those that its reader has taken. For
+ * that, call the second function for each event that client 1 has printed, and the third at the end, where it waits for the reader. */
 void es_follower_write_out(struct es_follower *f, bool settles);
+void es_follower_note_printed(struct es_follower *f, uint64_t position);
+void es_follower_await_reader(struct es_follower *f);
 
 /* Does what is due, and lowers *timeout_ms to the time until the next call. Returns a descriptor that becomes readable when
  * there may be more events, if they are wanted and can come; otherwise -1. */

@@ -14,15 +14,23 @@ static_assert(ES_LANES == ES_RECORDED_LANES, "the lanes of the backlog are those
 
 /* ---- what is settled ---- */
 
+/* Returns the position from which on events count as unread, as those do that are still in a pipe. */
+static uint64_t read_end(const struct es_consumer *c) {
+    uint64_t position = es_consumer_position(c);
+
+    es_untaken_limit(&c->untaken, 0, &position);
+    return position;
+}
+
 /* Returns the position from which nothing is known to be settled. What this holder has settled counts only as far as it has read:
  * a retry may lie further on, and a doubt takes the position back. */
 static uint64_t settled_end(const struct es_consumer *c) {
-    return MAX(MIN(c->settled_end, es_consumer_position(c)), c->recorded.until);
+    return MAX(MIN(c->settled_end, read_end(c)), c->recorded.until);
 }
 
 /* Lists the events that are not settled: those in flight, and those of the earlier record that were not read yet. */
 static int list_open(const struct esdb_consumer *t, struct es_recorded_answers *r) {
-    const uint64_t read = es_consumer_position(&t->c), *recorded = (const void *)t->c.recorded.open.at;
+    const uint64_t read = read_end(&t->c), *recorded = (const void *)t->c.recorded.open.at;
 
     for (const struct es_delivery *d = t->flight.oldest; d; d = d->newer)
         if (!d->parked && d->position < MIN(read, r->until))
@@ -37,7 +45,7 @@ static int list_open(const struct esdb_consumer *t, struct es_recorded_answers *
 
 /* Lists the lanes whose later events are in the backlog, or were so for the earlier holder and were not read yet. */
 static int list_lanes(const struct esdb_consumer *t, struct es_recorded_answers *r) {
-    const uint64_t read = es_consumer_position(&t->c);
+    const uint64_t read = read_end(&t->c);
 
     if (t->backlog.count == 0 && !t->c.recorded.lane_starts)
         return 0;

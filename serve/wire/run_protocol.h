@@ -31,6 +31,7 @@ enum sv_run_request {
  *   COMMAND      "exec" or "exec-loop"
  *   STAY_STOPPED the client's $ESDB_STAY_STOPPED
  *   TO_JOURNAL   standard output is systemd's journal
+ *   TO_PIPE      standard output is a pipe, and the client answers RUN_ASK_UNREAD
  *   NO_WARN      the client's $ESDB_NO_WARN
  *   WARNED       the names of the warnings that the client has printed itself, which count for --strict
  *   FAILED       those of them that were failures
@@ -54,15 +55,16 @@ enum sv_run_response {
     RUN_STARTED = 'h', /* the id of the run, for POST /tools/input */
     RUN_OUTPUT = 'o',
     RUN_OUTPUT_CONFIRMED = 'w', /* likewise; the tool waits for a packet on its control pipe when it was written */
-    RUN_MESSAGE = 'e',          /* for standard error */
-    RUN_SEEN = 's',             /* for the file of --seen */
-    RUN_CURSOR = 'c',           /* for the file of --cursor-file */
-    RUN_BOOKMARK = 'm',         /* a cursor that continues after the output so far. Empty: the command line does */
-    RUN_LAST_BOOKMARK = 'l',    /* likewise, but nothing can continue */
-    RUN_CLAIM = 'k',            /* a text that identifies the tool's claim of a subscription, in a cluster */
-    RUN_NOTIFY = 'n',           /* for the service manager */
-    RUN_CALLS = 'g',            /* the tool answers calls from now on (tail_calls.h) */
-    RUN_RESULT = 'R',           /* a record for the client's tool, which defines it */
+    RUN_ASK_UNREAD = 'u', /* a record: the milliseconds to wait. The answer: the bytes that the reader has not taken */
+    RUN_MESSAGE = 'e',    /* for standard error */
+    RUN_SEEN = 's',       /* for the file of --seen */
+    RUN_CURSOR = 'c',     /* for the file of --cursor-file */
+    RUN_BOOKMARK = 'm',   /* a cursor that continues after the output so far. Empty: the command line does */
+    RUN_LAST_BOOKMARK = 'l', /* likewise, but nothing can continue */
+    RUN_CLAIM = 'k',         /* a text that identifies the tool's claim of a subscription, in a cluster */
+    RUN_NOTIFY = 'n',        /* for the service manager */
+    RUN_CALLS = 'g',         /* the tool answers calls from now on (tail_calls.h) */
+    RUN_RESULT = 'R',        /* a record for the client's tool, which defines it */
     RUN_EVENT = 'E',
     RUN_STATE = 'S',
     RUN_DECLINED = 'd', /* why this node is of no use now. The tool has changed nothing, and ends */

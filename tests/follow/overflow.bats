@@ -97,10 +97,8 @@ dropped_positions() { esdb-read --system "\$sub:a" -t '$sub-dropped' --jq '.data
     local status=0
     wait "$tail" || status=$?
     assert_equal "$status" 9
-    cat <&5 >out
     grep -q 'more than 5 events are waiting' errors
-    [ "$(lines_of out)" -lt 2000 ]
-    esdb-tail --name a --once >>out
+    esdb-tail --name a --once >out
     assert_equal "$(numbers out | sort -n -u | wc -l)" 3000
     assert_equal "$(lines_of out)" 3000
     assert_equal "$(info .dropped)" 0
