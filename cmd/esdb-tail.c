@@ -3,6 +3,7 @@
 
 #include "cmd/options/long_running.h"
 #include "cmd/options/memory_settings.h"
+#include "cmd/process/notify.h"
 #include "cmd/process/served.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
@@ -134,6 +135,15 @@ static void check_named(const struct tail *t, bool has_lines) {
         cmd_usage_error("--partition: a subscription has at most %u partitions", ESDB_GROUP_PARTS);
 }
 
+/* A drop-in without its quotes leaves a unit without its command, and the events would count as handled once they are printed. */
+static void refuse_journal(const struct tail *t) {
+    if (t->executes || t->acks_by_stdin || t->pull || t->o.is_dry_run || cmd_output_given() || !cmd_prints_to_journal())
+        return;
+    cmd_usage_error("%s has no command, so its events would only be printed to the journal; check the unit's settings "
+                    "and their quotes, or add --output json if you want that",
+                    t->name);
+}
+
 /* Without a name or a beginning, the command gets the last ten events. */
 static void check_default_start(const struct tail *t) {
     if (cmd_has("once"))
@@ -171,8 +181,10 @@ static void parse(struct tail *t, struct cmd_args *args) {
     } else {
         t->q.since_us = cmd_selection()->since_us;
     }
-    if (t->name)
+    if (t->name) {
         check_named(t, has_lines);
+        refuse_journal(t);
+    }
     cmd_refuse_both("since", "from");
     if (t->q.since_us > 0 && !has_lines)
         t->from_last = false;

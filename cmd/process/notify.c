@@ -85,15 +85,30 @@ void cmd_notify_alive(int *timeout_ms) {
         *timeout_ms = (int)(to.next_ms - now);
 }
 
-bool cmd_prints_to_journal(void) {
+static bool is_named_stream(int fd) {
     const char *journal = getenv("JOURNAL_STREAM");
-    char output[48];
+    char own[48];
     struct stat status;
 
-    if (cmd_is_served())
-        return cmd_client_variable("TO_JOURNAL") != NULL;
-    if (!journal || fstat(STDOUT_FILENO, &status) != 0)
+    if (!journal || fstat(fd, &status) != 0)
         return false;
-    snprintf(output, sizeof output, "%llu:%llu", (unsigned long long)status.st_dev, (unsigned long long)status.st_ino);
-    return strcmp(output, journal) == 0;
+    snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)status.st_dev, (unsigned long long)status.st_ino);
+    return strcmp(own, journal) == 0;
+}
+
+/* False: the descriptor is not connected to a socket that has a path. */
+static bool find_peer(int fd, struct sockaddr_un *peer) {
+    *peer = (struct sockaddr_un){0};
+    return getpeername(fd, (struct sockaddr *)peer, &(socklen_t){sizeof *peer}) == 0 && peer->sun_family == AF_UNIX &&
+           peer->sun_path[0];
+}
+
+/* If each output has a connection of its own, $JOURNAL_STREAM names that of standard error. */
+bool cmd_prints_to_journal(void) {
+    struct sockaddr_un of_output, of_messages;
+
+    if (is_named_stream(STDOUT_FILENO))
+        return true;
+    return is_named_stream(STDERR_FILENO) && find_peer(STDOUT_FILENO, &of_output) &&
+           find_peer(STDERR_FILENO, &of_messages) && memcmp(&of_output, &of_messages, sizeof of_output) == 0;
 }

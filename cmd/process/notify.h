@@ -14,7 +14,7 @@ void cmd_notify(const char *state);
  * is due again. Call it once in each round of the loop that would stop if the process hung. */
 void cmd_notify_alive(int *timeout_ms);
 
-/* Returns whether standard output, here or at the client, is the stream to the journal that $JOURNAL_STREAM names. */
+/* Returns whether standard output is a stream to the journal. */
 bool cmd_prints_to_journal(void);
 
 #endif

@@ -180,24 +180,6 @@ static void prepare_to_move(struct tail *t, esdb_subscription *held) {
     t->may_leave = cmd_tail_leave_with_node(t->db);
 }
 
-/* A drop-in without its quotes leaves a unit without its command, and the events then count as handled once they are printed. */
-static void warn_of_journal(const struct tail *t) {
-    struct esdb_subscription_info info;
-    esdb_subscription *whole = NULL; /* a seek moves all partitions */
-
-    if (t->executes || t->acks_by_stdin || t->pull || t->o.is_dry_run || cmd_output_given() || !cmd_output_is_plain())
-        return;
-    if (cmd_prints_to_journal() && esdb_subscription_open(t->db, fmt_text(t->name), 0, &whole, NULL) == 0 &&
-        esdb_subscription_info(whole, &info, NULL) == 0)
-        es_warn(
-            ES_WARN_JOURNAL_OUTPUT,
-            "%s has no command, so its events are only printed to the journal; if you want that, add --output json; "
-            "otherwise stop it, check its settings and their quotes, find the first of these warnings, and run: "
-            "esdb-sub seek %s pos:%llu",
-            t->name, ES_SHELL_OPERAND(t->name), (unsigned long long)info.position);
-    esdb_subscription_close(whole);
-}
-
 /* A selector that was recorded with a mistake would pass the intended events for good. */
 static int check_selector(const struct tail *t, struct es_follower *f) {
     struct esdb_error err = {0};
@@ -223,7 +205,6 @@ static int follow(struct tail *t, struct es_follower *f) {
 
     if (status != 0)
         return status;
-    warn_of_journal(t);
     outlive_token(t);
     cmd_notify(TAIL_FOLLOWING);
     cmd_tail_send_history(t->db, 0);

@@ -116,7 +116,6 @@ static int begin(struct following *f) {
         cmd_add_variable(&request, "COMMAND", t->o.command.mode == ES_COMMAND_LOOP ? "exec-loop" : "exec");
     cmd_add_variable(&request, "FILES", t->name && !f->is_established ? cmd_file_operands() : NULL);
     cmd_add_variable(&request, "STAY_STOPPED", f->is_established ? NULL : getenv("ESDB_STAY_STOPPED"));
-    cmd_add_variable(&request, "TO_JOURNAL", !f->is_established && cmd_prints_to_journal() ? "1" : NULL);
     cmd_add_variable(&request, "TO_PIPE", t->pipe ? "1" : NULL);
     cmd_add_variable(&request, "MAY_MOVE", cmd_address_count() > 1 ? "1" : NULL);
     f->run.at_once = cmd_prefers_next_address(&f->attempts, t->name || f->is_established || cmd_wants_consistency());

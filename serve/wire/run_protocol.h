@@ -30,7 +30,6 @@ enum sv_run_request {
  *   CURSOR_FILE  the name of --cursor-file                         CURSOR   its content, or the last RUN_BOOKMARK
  *   COMMAND      "exec" or "exec-loop"
  *   STAY_STOPPED the client's $ESDB_STAY_STOPPED
- *   TO_JOURNAL   standard output is systemd's journal
  *   TO_PIPE      standard output is a pipe, and the client answers RUN_ASK_UNREAD
  *   NO_WARN      the client's $ESDB_NO_WARN
  *   WARNED       the names of the warnings that the client has printed itself, which count for --strict

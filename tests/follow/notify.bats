@@ -174,32 +174,36 @@ in_unit() {
     JOURNAL_STREAM=$(stat -c %d:%i journal) esdb-tail --once "$@" >>journal 2>said
 }
 
-@test "a subscription that only prints to the journal warns, and says how to get its events back" {
-    events 2 s | esdb-append -q
-    esdb-tail --name mailer --once s >out
+@test "a subscription that would only print to the journal is refused, also by address" {
+    local store
     events 3 s | esdb-append -q
-    in_unit --name mailer --strict
-    assert_equal "$(wc -l <journal)" 3
-    assert_file_contains said '\[journal-output\]$'
-    eval "$(sed 's/.*and run: //; s/ \[journal-output\]$//' said)"
-    assert_equal "$(esdb-tail --name mailer --once)" "$(<journal)"
-}
-
-@test "its advice skips nothing that another partition has yet to handle" {
-    for stream in a b c d e f; do events 1 $stream; done | esdb-append -q
-    esdb-tail --name mailer --all --partition 1/2 --once >out
-    in_unit --name mailer --partition 1/2
-    assert_file_contains said 'esdb-sub seek mailer pos:0 '
-}
-
-@test "it also warns by address" {
-    esdb-append -q -t T --no-data s
     start_server
-    in_unit -S "$URL" --name mailer s
-    assert_file_contains said 'esdb-sub seek mailer pos:0 \[journal-output\]$'
+    for store in "$ESDB_STORE" "$URL"; do
+        run -2 in_unit -S "$store" --name mailer s
+        assert_file_empty journal
+        assert_file_contains said 'add --output json'
+        run -4 esdb-sub exists mailer
+    done
 }
 
-@test "a command, a format, another output and a follower without a name get no such warning" {
+@test "it is also refused if JOURNAL_STREAM names standard error, unless the output goes elsewhere" {
+    events 3 s | esdb-append -q
+    run -0 python3 -c '
+import os, socket, subprocess
+def connect(path):
+    client = socket.socket(socket.AF_UNIX)
+    client.connect(path)
+    return client
+servers = [socket.create_server(path, family=socket.AF_UNIX) for path in ("journal", "other")]
+messages = connect("journal")
+stream = os.fstat(messages.fileno())
+os.environ["JOURNAL_STREAM"] = f"{stream.st_dev}:{stream.st_ino}"
+for output in connect("journal"), connect("other"), open("file", "w"):
+    print(subprocess.call(["esdb-tail", "--once", "--name", "mailer", "s"], stdout=output, stderr=messages))'
+    assert_output $'2\n0\n0'
+}
+
+@test "a command, a format, another output and a follower without a name are not refused" {
     local n=0 choice
     esdb-append -q -t T --no-data s
     for choice in '--exec -- cat' '--output json' '--fields position' '--jq .' --dry-run; do

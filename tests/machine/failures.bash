@@ -39,11 +39,12 @@ journal_has() {
     journalctl -q -u "$1" --grep "$2"
 }
 
-a_subscription_without_its_command_warns() {
+a_subscription_without_its_command_fails() {
     from_manual subscriptions.md 'systemctl edit esdb-tail@mailer' | sed 's|"||g; s|STORE=/srv/events|&/shop|' | drop_in esdb-tail-once@slip override
     systemctl daemon-reload
-    systemctl start esdb-tail-once@slip
-    eventually journal_has esdb-tail-once@slip 'esdb-sub seek .*slip pos:0 \[journal-output\]'
+    if systemctl start esdb-tail-once@slip; then false; fi
+    eventually journal_has esdb-tail-once@slip 'slip has no command'
+    systemctl reset-failed esdb-tail-once@slip
 }
 
 set_up_server() {
