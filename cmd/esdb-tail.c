@@ -5,6 +5,7 @@
 #include "cmd/options/memory_settings.h"
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
+#include "cmd/process/unit_instance.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 #include "libcore/options/tools.h"
@@ -109,6 +110,7 @@ static void take_named_options(struct tail *t) {
             first->option);
     if (!t->name)
         cmd_usage_error("%s requires --name NAME, under which the store saves the progress", first->option);
+    t->instance = cmd_is_served() ? NULL : cmd_unit_instance_with_hyphens(t->name);
 }
 
 /* Rejects options that cannot be used with --name. */

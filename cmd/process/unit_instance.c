@@ -44,3 +44,14 @@ void cmd_unescape_unit_instance(void) {
     if (strpbrk(instance, "\\:") || instance[0] == '-' || is_store(plain))
         setenv("ESDB_STORE", plain, 1);
 }
+
+const char *cmd_unit_instance_with_hyphens(const char *name) {
+    const char *instance = getenv("ESDB_UNIT_INSTANCE");
+    char plain[INSTANCE_MAX + 1];
+
+    if (!instance || strlen(instance) > INSTANCE_MAX || strchr(instance, '\\') || instance[0] == '-' ||
+        !strchr(instance, '-'))
+        return NULL;
+    unescape(instance, plain);
+    return strcmp(plain, name) == 0 ? instance : NULL;
+}

@@ -35,6 +35,8 @@ struct tail {
 
     /* a named subscription */
     const char *name; /* NULL: none */
+    const char
+        *instance; /* of the unit; it replaces `name` unless a subscription has that. NULL: there is no such choice */
     bool if_free, exit_status, acks_by_stdin, pull;
     bool is_stopping; /* the service manager was told that the process ends */
     bool stands_by;   /* and that another process holds the subscription */
@@ -50,6 +52,15 @@ struct tail {
 /* Returns whether the tool waits for new events. */
 static inline bool cmd_tail_follows(const struct tail *t) {
     return !t->until_end && !t->o.consume.once;
+}
+
+/* Makes the choice between `name` and `instance`. */
+static inline void cmd_tail_choose_name(struct tail *t, bool name_exists) {
+    if (!name_exists)
+        t->name = t->o.consume.name = t->instance;
+    for (struct cmd_given *g = cmd_first("name"); g; g = cmd_next(g)) /* for the server */
+        g->value = t->name;
+    t->instance = NULL;
 }
 
 /* ---- the options of --exec (exec_options.c) ---- */

@@ -373,11 +373,24 @@ static bool hold_and_follow(esdb *db, struct tail *t, int *status) {
     return again;
 }
 
+/* Returns an exit status. */
+static int choose_name(esdb *db, struct tail *t) {
+    struct esdb_error err = {0};
+    esdb_subscription *s = NULL;
+    int rc = esdb_subscription_open(db, fmt_text(t->name), 0, &s, &err);
+
+    esdb_subscription_close(s);
+    cmd_tail_choose_name(t, rc != ESDB_ENOTFOUND);
+    return rc == ESDB_ENOTFOUND ? 0 : cmd_report(rc, &err);
+}
+
 int cmd_tail_named(esdb *db, struct tail *t) {
     struct esdb_bookmark sent;
     bool was_sent = false;
     int status = set_start(db, t);
 
+    if (status == 0 && t->instance)
+        status = choose_name(db, t);
     if (status == 0 && cmd_is_served())
         status = cmd_tail_cursor_load(db, NULL, &was_sent, &sent);
     else if (status == 0 && t->executes) /* a typo must not create a subscription */

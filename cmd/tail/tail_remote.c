@@ -172,10 +172,38 @@ static int answer_about_pipe(struct following *f, struct esdb_text question) {
     return rc == 0 && cmd_stopped && !f->is_stopping ? wait_for_more(f) : rc;
 }
 
+/* The server checks the token for the name, so the client must choose it. A dry run tells whether the subscription exists; one that the
+ * token does not cover cannot be meant. */
+static int choose_name(struct following *f) {
+    struct es_buffer request = {0};
+    struct sv_packet p;
+
+    cmd_add_option(&request, "name", f->t->name);
+    cmd_add_option(&request, "dry-run", NULL);
+    cmd_add_option(&request, "limit", "1");
+
+    int rc = cmd_run_begin(&f->run, cmd_buffer_text(&request));
+
+    es_buffer_release(&request);
+    while ((rc == 0 || rc == ESDB_PAUSED) && !cmd_stopped)
+        rc = cmd_run_next(&f->run, ES_CONSUMER_SLICE_MS, &p);
+    if (cmd_stopped)
+        return -ECANCELED;
+    if (rc == ESDB_END && f->run.status == ES_EXIT_UNAVAILABLE)
+        return cmd_remote_fail(&f->run.err, ESDB_EUNAVAILABLE, "the store is not available");
+    if (rc != ESDB_END && rc != ESDB_EDENIED)
+        return rc;
+    cmd_tail_choose_name(f->t, rc == ESDB_END && f->run.status != ES_EXIT_NOT_FOUND);
+    f->run.err = (struct esdb_error){0};
+    return 0;
+}
+
 static int follow_once(struct following *f) {
     struct sv_packet p;
-    int rc = begin(f);
+    int rc = f->t->instance ? choose_name(f) : 0;
 
+    if (rc == 0)
+        rc = begin(f);
     while (rc == 0) {
         if ((rc = cmd_run_next(&f->run, 0, &p)) == ESDB_PAUSED) {
             rc = wait_for_more(f);

@@ -50,7 +50,7 @@ at_terminal() { run script -qec "$*" /dev/null; }
 
 @test "the runs of the timer handle nothing after --park stop, until the parked event is dealt with" {
     events 3 a | esdb-append -q
-    export "$(sed -n 's/^Environment=//p' "$REPO/packaging/systemd/esdb-tail-once@.service")"
+    export "$(sed -n '/STAY_STOPPED/s/^Environment=//p' "$REPO/packaging/systemd/esdb-tail-once@.service")"
     for name in retried dropped relaxed; do
         handle $name a --park stop
         assert_equal "$status $output" '123 a0'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What the instance of a systemd unit stands for.
 load ../lib/load
+load ../lib/http
 
 setup() {
     esdb_setup
@@ -48,10 +49,27 @@ finds() {
     finds 'my\x2dshop' srv-named ESDB_STORE=srv-named
 }
 
-@test "in the instance of a subscription, a hyphen stands for a slash" {
+@test "an instance with a hyphen is the subscription of that name, unless one with a slash exists" {
+    local kind store variables name
+    new_store
+    events 1 s | esdb-append -q
+    start_server
+    # runs INSTANCE: prints the subscription that the unit's command gets.
+    runs() {
+        mapfile -t variables < <(passed "$kind" "$1" Environment)
+        name=$(passed "$kind" "$1" 'Command Line' | sed 's/.* --name \([^ ]*\) .*/\1/')
+        env "${variables[@]}" esdb-tail -S "$store" --name "$name" --once s --exec -- printenv ESDB_SUBSCRIPTION
+    }
     for kind in tail tail-once; do
-        assert_regex "$(passed $kind send-mail 'Command Line')" ' --name send/mail '
-        assert_regex "$(passed $kind 'send\x2dmail' 'Command Line')" ' --name send-mail '
+        for store in "$ESDB_STORE" "$URL"; do
+            assert_equal "$(runs send-mail)" send-mail
+            assert_silent runs send-mail
+            assert_silent runs 'send\x2dmail'
+            esdb-sub create send/mail s
+            assert_equal "$(runs send-mail)" send/mail
+            esdb-sub remove send/mail
+            esdb-sub remove send-mail
+        done
     done
 }
 
