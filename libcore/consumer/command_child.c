@@ -310,13 +310,12 @@ static void reap(struct es_commands *s, struct es_worker *w) {
     siginfo_t info = {0};
     int status;
 
-    if (w->end >= ES_END_TERM) {
-        /* Kill what the child has started, so that it does not continue with the event. The process group cannot be
-         * reused while the child is a zombie. */
-        if (waitid(P_PID, (id_t)w->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0)
-            return;
+    if (waitid(P_PID, (id_t)w->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0)
+        return;
+    /* If the child was told to end or has crashed, kill what it has started, so that it does not continue with the event. The process
+     * group cannot be reused while the child is a zombie. */
+    if (w->end >= ES_END_TERM || info.si_code != CLD_EXITED)
         kill(-w->pid, SIGKILL);
-    }
     if (waitpid(w->pid, &status, WNOHANG) == w->pid) {
         es_command_exited(s, w, status);
         ended(s, w, status);

@@ -37,6 +37,13 @@ at_terminal() { run script -qec "$*" /dev/null; }
     done
 }
 
+@test "what a command has started ends with it if it crashes" {
+    events 1 a | esdb-append -q
+    run -123 esdb-tail --name n a --once --retries 0 --exec -- sh -c 'sleep 300 >/dev/null 2>&1 3>&- & echo $! >child; kill -KILL $$' # sleep: it never ends
+    wait_for 30 has_ended "$(<child)"
+    run -1 grep '^KillMode=' < <(sed -n '/mail.conf$/,/^```/p' "$REPO/docs/operating/installing.md")
+}
+
 @test "the unit stays down after --park stop and after status 255" {
     events 3 a | esdb-append -q
     stays_down() { assert_file_contains "$REPO/packaging/systemd/esdb-tail@.service" "^RestartPreventExitStatus=.*\b$status\b"; }

@@ -17,7 +17,7 @@ the_subscription_of_the_manual_sends_mail() {
     install -d -o mailer /srv/events/shop
     install /dev/stdin /usr/local/bin/send-mail <<'END'
 #!/bin/sh
-jq -r .stream_id | { read -r order && echo 'Thank you.' | mail -s "Received $order" root; }
+jq -r .stream_id | { read -r order && printf 'Subject: Received %s\n\nThank you.\n' "$order" | /usr/sbin/sendmail -odf root; }
 END
     echo ESDB_STORE=/srv/events/shop >/etc/esdb/tail-send-mail.env
     for unit in 'esdb-tail@send\x2dmail' 'esdb-tail-once@send\x2dmail'; do
