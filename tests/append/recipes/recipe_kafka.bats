@@ -106,6 +106,19 @@ teardown() {
     assert_equal "$(received -f '%k %s')" "a \"b\\ é $(esdb-read --all)"
 }
 
+@test "the key is the event's own stream, also beside half a surrogate pair" {
+    esdb-append -q -t Posted --data-json '{"stream_id":"inner","text":"}\"\ud83d"}' chat-1
+    unless_it_hangs to-kafka --once
+    SUBSCRIPTION=second unless_it_hangs to-kafka --once --fields data,stream_id
+    assert_equal "$(received -f '%k\n' | xargs)" 'chat-1 chat-1'
+}
+
+@test "the import is silent although librdkafka warns of a setting for consumers" {
+    # shellcheck disable=SC2016 # the wrapper expands its own variables
+    wrap kcat 'case "$*" in *auto.create*) set -- -X fetch.min.bytes=2 "$@" ;; esac; exec "$real" "$@"'
+    assert_silent unless_it_hangs env PATH="$WRAPPED" from-kafka
+}
+
 @test "the import continues after a cursor that is only an offset" {
     produce 0 0 9
     esdb-append -q --resume kafka-events --cursor .offset --cursor-per .partition -t Message \

@@ -11,7 +11,7 @@ setup() {
 @test "a missing client is named" {
     local pair client
     mkdir clients
-    for pair in from-journal:{journalctl,jq} {create-tables,{from,to}-postgres}:psql {from,to}-kafka:{kcat,jq} {from,to}-nats:python3 \
+    for pair in from-journal:{journalctl,jq} {create-tables,{from,to}-postgres}:psql {from,to}-kafka:kcat from-kafka:jq {from,to}-nats:python3 \
         from-parquet:{duckdb,jq} to-parquet:{duckdb,python3}; do
         for client in journalctl jq psql kcat python3 duckdb; do ln -sf /bin/false clients/$client; done
         rm "clients/${pair#*:}"
