@@ -28,7 +28,7 @@ _esdb_value() {
     --since | --until | --as-of | --at) [ "$argument" = VERSION ] || echo 'now today yesterday tomorrow -1h -1d' ;;
     --to) [ "$tool" = esdb-backup ] && echo 'now today yesterday -1h -1d pos:' ;;
     --top-by) echo 'count sum min max mean distinct last' ;;
-    --no-warn) echo 'removed-events lost-events skipped-events saved-state stale-node doubtful-argument unparsed-lines wrong-format missing-time unreadable-times append-time guessed-time time-zone text-order no-values rounded-number input-format file-identity idempotency encryption missing-archives incomplete-backup incomplete-erasure affected-consumers replaced-backup incomplete-line parked-events backlog clock ignored-option volatile-archives table-title remaining-copies journal-output' ;;
+    --no-warn) echo 'removed-events lost-events skipped-events saved-state stale-node doubtful-argument unparsed-lines wrong-format missing-time unreadable-times append-time guessed-time time-zone text-order no-values rounded-number input-format file-identity idempotency encryption missing-archives incomplete-backup incomplete-erasure affected-consumers replaced-backup incomplete-line parked-events backlog clock ignored-option volatile-archives table-title remaining-copies' ;;
     --color) echo 'auto always never' ;;
     --durability) echo 'fsync none' ;;
     --shared) echo 'group' ;;

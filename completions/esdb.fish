@@ -15,7 +15,7 @@ function __esdb_value -a tool option argument
         case --top-by
             echo count sum min max mean distinct last
         case --no-warn
-            echo removed-events lost-events skipped-events saved-state stale-node doubtful-argument unparsed-lines wrong-format missing-time unreadable-times append-time guessed-time time-zone text-order no-values rounded-number input-format file-identity idempotency encryption missing-archives incomplete-backup incomplete-erasure affected-consumers replaced-backup incomplete-line parked-events backlog clock ignored-option volatile-archives table-title remaining-copies journal-output
+            echo removed-events lost-events skipped-events saved-state stale-node doubtful-argument unparsed-lines wrong-format missing-time unreadable-times append-time guessed-time time-zone text-order no-values rounded-number input-format file-identity idempotency encryption missing-archives incomplete-backup incomplete-erasure affected-consumers replaced-backup incomplete-line parked-events backlog clock ignored-option volatile-archives table-title remaining-copies
         case --color
             echo auto always never
         case --durability

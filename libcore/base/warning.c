@@ -56,7 +56,6 @@ static const struct {
     [ES_WARN_VOLATILE_ARCHIVES] = {"volatile-archives", .doubts_result = false},
     [ES_WARN_TABLE_TITLE] = {"table-title", .doubts_result = false},
     [ES_WARN_REMAINING_COPIES] = {"remaining-copies", .doubts_result = false},
-    [ES_WARN_JOURNAL_OUTPUT] = {"journal-output", .doubts_result = false},
 };
 
 /* ---- names ---- */
