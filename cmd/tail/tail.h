@@ -35,8 +35,8 @@ struct tail {
 
     /* a named subscription */
     const char *name; /* NULL: none */
-    const char
-        *instance; /* of the unit; it replaces `name` unless a subscription has that. NULL: there is no such choice */
+    /* That of the unit, which replaces `name` unless a subscription has that. NULL: there is no such choice. */
+    const char *instance;
     bool if_free, exit_status, acks_by_stdin, pull;
     bool is_stopping; /* the service manager was told that the process ends */
     bool stands_by;   /* and that another process holds the subscription */

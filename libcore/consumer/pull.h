@@ -31,8 +31,8 @@ struct esdb_consumer {
     struct es_rereader again, retries; /* the second runs ahead of the first, so they cannot be one */
     bool at_end, look;                 /* look: check for parked events to retry */
     bool must_answer; /* the last client that has asked gets nothing before it has answered a suspect */
-    bool
-        has_stopped; /* at an event that it has parked with ES_PARK_STOP, or given up with `once`: it gives out no more */
+    /* At an event that it has parked with ES_PARK_STOP, or given up with `once`. It then gives out no more. */
+    bool has_stopped;
     struct es_reported_failure {
         const struct es_delivery *event; /* that keeps failing; NULL: none */
         uint32_t attempts;               /* at the last report */

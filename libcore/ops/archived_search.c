@@ -15,7 +15,7 @@ static int begin(struct es_archived_search *s, struct esdb_error *err) {
     s->query.flags |= ESDB_ON_DEMAND;
     rc = s->open(s->db, &s->archives, err);
     if (rc == 0)
-        rc = esdb_cursor_open(s->db, &nothing, &s->empty, err);
+        rc = esdb_cursor_resume(s->db, &nothing, NULL, 0, &s->empty, err);
     return rc == 0 ? esdb_archive_cursor_merge(s->archives, &s->query, s->empty, &s->merged, err) : rc;
 }
 

@@ -133,7 +133,7 @@ leave_behind() {
     assert_equal "$(esdb-archive list | jq -r .key | paste -sd' ') $(plain a)" 'a/0-1.archive a/2-8.archive 10'
     follow_advice "$output"
     assert_silent esdb-archive delete -q --before now a b
-    assert_equal "$(esdb-archive list)" ''
+    assert_empty_stdout esdb-archive list
 }
 
 @test "an expiry deletes a copy of an archive that a state needs" {
@@ -154,7 +154,7 @@ leave_behind() {
     assert_equal "$(plain a)" 10
     run -0 esdb-archive delete --no-require-snapshot a/0-8.archive
     assert_output --regexp 'the fold "tagged" can no longer continue.*\[affected-consumers\]'
-    assert_equal "$(esdb-archive list)" ''
+    assert_empty_stdout esdb-archive list
 }
 
 @test "a key is deleted without a question if its archive is a copy, is damaged, or is not needed" {
