@@ -20,7 +20,7 @@ static const struct cmd_tool tool = {
                 "list [options] STREAM\n"
                 "exists [--at VERSION] STREAM\n"
                 "delete [--at VERSION] STREAM\n"
-                "delete --kind KIND PATTERN\n"
+                "delete --kind KIND [--no-require-snapshot] PATTERN\n"
                 "prune --keep N STREAM",
     .summary = "save and load states of streams",
     .main_options = "version metadata raw at upto json keep store",
@@ -88,6 +88,8 @@ static void check(const struct cmd_snapshot_request *r, const struct cmd_args *a
         cmd_usage_error("prune: missing --keep N");
     if (cmd_has("keep") && r->keep == 0)
         cmd_usage_error("--keep: must be at least 1 (use delete to remove all)");
+    if (r->without_snapshot && !r->kind)
+        cmd_usage_error("--no-require-snapshot can only be used with --kind");
     cmd_refuse_both("at", "upto");
     cmd_refuse_both("at", "kind");
 }
@@ -101,6 +103,7 @@ static void parse(struct cmd_snapshot_request *r, struct cmd_args *args) {
     r->keep = cmd_number("keep", 0);
     r->history = cmd_text("history");
     r->kind = cmd_text("kind");
+    r->without_snapshot = cmd_has("no-require-snapshot");
     r->raw = cmd_has("raw");
     r->json = cmd_records_wanted();
     r->quiet = cmd_has("quiet");

@@ -267,10 +267,10 @@ int cmd_snapshot_list(esdb *db, const struct cmd_snapshot_request *r) {
 
 static int delete_kind(esdb *db, const struct cmd_snapshot_request *r) {
     struct esdb_error err = {0};
-    size_t streams;
-    const int rc = esdb_snapshot_delete_kind(db, r->stream, fmt_text(r->kind), &streams, &err);
+    size_t streams = 0;
+    const int rc = esdb_snapshot_delete_kind(db, r->stream, fmt_text(r->kind), r->without_snapshot, &streams, &err);
 
-    if (rc == 0 && !r->quiet) {
+    if (streams > 0 && !r->quiet) {
         struct es_buffer *b = cmd_record();
 
         es_put_string(b, "kind", r->kind);

@@ -12,9 +12,10 @@ struct cmd_snapshot_request {
     struct esdb_text stream;
     bool raw, json, quiet;
     bool has_at, has_upto;
-    uint64_t version;    /* of save */
-    const char *history; /* of save: a bookmark; NULL: none */
-    const char *kind;    /* of delete; NULL: all. With one, `stream` is a pattern */
+    uint64_t version;      /* of save */
+    const char *history;   /* of save: a bookmark; NULL: none */
+    const char *kind;      /* of delete; NULL: all. With one, `stream` is a pattern */
+    bool without_snapshot; /* with a kind: also where it has the newest state */
     uint64_t at, upto, keep;
     uint64_t as_of;
     bool nothing_yet;          /* --as-of is before the first event */

@@ -83,9 +83,11 @@ ESDB_API int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t
 
 /* Deletes the snapshots of one kind from all streams that match a pattern, so that this kind holds no events back until it saves again.
  * `kind` is the field "fold" of their metadata, "aggregate" for those of loaded aggregates, or "program" for all others. *streams (may
- * be NULL): how many had it. ESDB_ENOTFOUND: none. After other errors, as for esdb_snapshot_save(), the call can be repeated. */
-ESDB_API int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_text kind, size_t *streams,
-                                       struct esdb_error *err);
+ * be NULL): from how many it was deleted. ESDB_ENOTFOUND: none has it. ESDB_EINCOMPLETE: it stays in the streams of which it has the
+ * newest state, because older events are gone; `without_snapshot` gives those states up. After other errors, as for
+ * esdb_snapshot_save(), the call can be repeated. */
+ESDB_API int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_text kind, bool without_snapshot,
+                                       size_t *streams, struct esdb_error *err);
 
 /* Deletes all but the newest `keep` (>= 1) snapshots and those that esdb-snapshot(1) spares. *count as above; it may be 0. */
 ESDB_API int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, size_t *count,

@@ -106,19 +106,6 @@ static int collect(esdb *db, const struct selection *selection, struct es_snapsh
     return rc;
 }
 
-/* Sets *out if the log and the archives have all events of the stream from a version on. */
-static int has_events_from(const struct question *q, const struct es_snapshot_kinds *all, uint64_t version, bool *out,
-                           struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = true};
-    struct esdb_query events = es_stream_query(&q->loss->stream, 0);
-    struct esdb_error why = {0};
-    events.from_version = version;
-    events.to_version = all->first - 1;
-    const int rc = version >= all->first ? 0 : es_range_check(q->db, &events, &check, &why);
-    *out = rc == 0;
-    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
-}
-
 /* Returns the version with which the reader of a kind begins. A fold takes its snapshot only if the log has the next event, and if no
  * program has replaced it. */
 static uint64_t start_of(const struct es_snapshot_kinds *all, const struct es_snapshot_kind *kind) {
@@ -133,7 +120,7 @@ static int find_first_needed(const struct question *q, const struct es_snapshot_
                              const struct es_snapshot_kind *kind, uint64_t *out, struct esdb_error *err) {
     bool can_compute;
     *out = start_of(all, kind);
-    const int rc = has_events_from(q, all, *out, &can_compute, err);
+    const int rc = es_snapshot_kinds_have_events(all, q->loss->stream, *out, &can_compute, err);
     if (can_compute)
         return rc;
     if (es_snapshot_is_followed(all, kind->latest))
@@ -154,7 +141,7 @@ static int ask_kind(const struct question *q, const struct es_snapshot_kinds *al
         return 0;
     int rc = find_first_needed(q, all, kind, &needed, err);
     if (rc == 0 && needed < loss->before && is_archiving)
-        rc = has_events_from(q, all, all->begin, &can_start_over, err);
+        rc = es_snapshot_kinds_have_events(all, loss->stream, all->begin, &can_start_over, err);
     if (rc != 0 || needed >= loss->before || can_start_over)
         return rc;
     const bool is_unfit = kind->fitting.end < kind->latest.end && needed < kind->latest.end;

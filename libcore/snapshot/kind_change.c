@@ -2,6 +2,7 @@
 #include "libcore/snapshot/kind_change.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -19,9 +20,16 @@
 struct change {
     esdb *db;
     struct esdb_text deleted_kind; /* at == NULL: discarded kinds are noted instead */
+    bool spares_newest;
     struct es_snapshot_kinds kinds;
     esdb_batch *batch;
-    size_t changed_streams;
+    size_t changed_streams, spared_streams;
+    char first_spared[FMT_STREAM_NAME_MAX + 1];
+};
+
+/* How many streams of a frame are changed, and how many keep their newest state. */
+struct counts {
+    size_t changed, spared;
 };
 
 /* Sets the highest version that has a snapshot after the change. */
@@ -79,34 +87,54 @@ static bool needs_record(const struct change *c, const struct es_snapshot_kind *
            fmt_text_equal(es_snapshot_name_of(kind), c->deleted_kind);
 }
 
+/* Sets *out if the kind to delete has the newest state of the stream, which can go on but could not be computed again. */
+static int must_spare(const struct change *c, struct esdb_text stream, bool *out, struct esdb_error *err) {
+    const struct es_snapshot_kind *newest = es_snapshot_kinds_newest(&c->kinds);
+    bool has_all_events;
+    *out = false;
+    if (!c->spares_newest || !newest || !needs_record(c, newest))
+        return 0;
+    const int rc = es_snapshot_kinds_have_events(&c->kinds, stream, c->kinds.begin, &has_all_events, err);
+    return rc != 0 || has_all_events ? rc
+                                     : es_snapshot_kinds_have_events(&c->kinds, stream, newest->latest.end, out, err);
+}
+
 /* `records` is the name "$snapshot:STREAM". Its version is read first, so that any later change is a conflict. */
-static int add_stream(struct change *c, struct esdb_text records, size_t *streams, struct esdb_error *err) {
+static int add_stream(struct change *c, struct esdb_text records, struct counts *streams, struct esdb_error *err) {
+    const struct esdb_text stream = fmt_name_after(records, FMT_SNAPSHOT_PREFIX);
     const size_t count = esdb_batch_count(c->batch);
+    bool is_spared = false;
     int64_t version;
     int rc = es_stream_version_before(c->db, records, UINT64_MAX, &version, err);
     if (rc == 0)
-        rc = es_snapshot_kinds_load_all(&c->kinds, fmt_name_after(records, FMT_SNAPSHOT_PREFIX), err);
+        rc = es_snapshot_kinds_load_all(&c->kinds, stream, err);
+    if (rc == 0)
+        rc = must_spare(c, stream, &is_spared, err);
+    if (is_spared && streams->spared++ + c->spared_streams == 0)
+        snprintf(c->first_spared, sizeof c->first_spared, "%.*s", (int)stream.len, stream.at);
     for (ES_EACH(es_snapshot_kind, kind, c->kinds.list))
-        if (rc == 0 && needs_record(c, kind))
+        if (rc == 0 && !is_spared && needs_record(c, kind))
             rc = add_record(c, records, kind, err);
     if (rc != 0 || esdb_batch_count(c->batch) == count)
         return rc;
-    ++*streams;
+    streams->changed++;
     return esdb_batch_expect(c->batch, records, version, err);
 }
 
 static int try_frame(struct change *c, const struct esdb_text *names, size_t count, struct esdb_error *err) {
     struct esdb_receipt receipt;
-    size_t streams = 0;
+    struct counts streams = {0};
     int rc = 0;
     if (esdb_batch_open(&c->batch) < 0)
         return es_fail(err, -ENOMEM, "snapshots");
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = add_stream(c, names[i], &streams, err);
-    if (rc == 0 && streams > 0)
+    if (rc == 0 && streams.changed > 0)
         rc = esdb_append(c->db, c->batch, ESDB_USE_RESERVE, &receipt, err);
-    if (rc == 0)
-        c->changed_streams += streams;
+    if (rc == 0) {
+        c->changed_streams += streams.changed;
+        c->spared_streams += streams.spared;
+    }
     esdb_batch_close(c->batch);
     return rc;
 }
@@ -151,9 +179,17 @@ static bool matches(const void *context, struct esdb_text stream) {
     return fmt_is_system(stream) == fmt_is_system(*pattern) && esdb_pattern_match(*pattern, stream);
 }
 
-int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_text kind, size_t *streams,
-                              struct esdb_error *err) {
-    struct change c = {.db = db, .deleted_kind = kind};
+static int tell_of_spared(const struct change *c, struct esdb_error *err) {
+    return es_fail_stream(err, ESDB_EINCOMPLETE, fmt_text(c->first_spared),
+                          "the kind '%.*s' stays%s, because it has the newest state, and older events were removed; "
+                          "--no-require-snapshot gives that state up",
+                          (int)c->deleted_kind.len, c->deleted_kind.at,
+                          c->spared_streams > 1 ? " here and in other streams" : "");
+}
+
+int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_text kind, bool without_snapshot,
+                              size_t *streams, struct esdb_error *err) {
+    struct change c = {.db = db, .deleted_kind = kind, .spares_newest = !without_snapshot};
     if (!(db->flags & ESDB_APPEND))
         return es_fail(err, ESDB_EUSAGE, "%s: was not opened for appending", db->path);
     if (kind.len == 0 || pattern.len == 0)
@@ -162,12 +198,12 @@ int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_te
     int rc = db->settings.replicated ? esdb_confirm(db, db->lock_timeout_ms, err) : 0;
     if (rc == 0)
         rc = change_streams(&c, matches, &pattern, err);
-    if (rc == 0 && c.changed_streams == 0)
+    if (rc == 0 && c.changed_streams + c.spared_streams == 0)
         rc = es_fail(err, ESDB_ENOTFOUND, "%.*s: no snapshot of the kind '%.*s'", (int)pattern.len, pattern.at,
                      (int)kind.len, kind.at);
-    if (rc == 0 && streams)
+    if (streams)
         *streams = c.changed_streams;
-    return rc;
+    return rc == 0 && c.spared_streams > 0 ? tell_of_spared(&c, err) : rc;
 }
 
 /* ---- what erasures have discarded ---- */

@@ -7,7 +7,9 @@
 #include "format/text/compare.h"
 #include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
+#include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot_schemas.h"
+#include "libcore/store/range_check.h"
 
 static struct es_snapshot_kind *find(const struct es_snapshot_kinds *k, struct esdb_text fold, bool is_aggregate) {
     for (ES_EACH(es_snapshot_kind, kind, k->list))
@@ -187,6 +189,26 @@ const struct es_snapshot_kind *es_snapshot_kinds_find(const struct es_snapshot_k
         if (fmt_text_equal(es_snapshot_name_of(kind), name))
             return kind;
     return NULL;
+}
+
+const struct es_snapshot_kind *es_snapshot_kinds_newest(const struct es_snapshot_kinds *k) {
+    const struct es_snapshot_kind *newest = NULL;
+    for (ES_EACH(es_snapshot_kind, kind, k->list))
+        if (!kind->is_replaced && kind->latest.end > 0 && (!newest || is_later(kind->latest, newest->latest)))
+            newest = kind;
+    return newest;
+}
+
+int es_snapshot_kinds_have_events(const struct es_snapshot_kinds *k, struct esdb_text stream, uint64_t version,
+                                  bool *out, struct esdb_error *err) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = true};
+    struct esdb_query events = es_stream_query(&stream, 0);
+    struct esdb_error why = {0};
+    events.from_version = version;
+    events.to_version = k->first - 1;
+    const int rc = version >= k->first ? 0 : es_range_check(k->db, &events, &check, &why);
+    *out = rc == 0;
+    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(err, rc, &why);
 }
 
 void es_snapshot_kinds_release(struct es_snapshot_kinds *k) {

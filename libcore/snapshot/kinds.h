@@ -60,6 +60,13 @@ struct esdb_text es_snapshot_name_of(const struct es_snapshot_kind *kind);
 /* Returns the kind with this name, or NULL. */
 const struct es_snapshot_kind *es_snapshot_kinds_find(const struct es_snapshot_kinds *k, struct esdb_text name);
 
+/* Returns the kind that has the highest snapshot, and of those the last one saved, or NULL. Replaced kinds do not count. */
+const struct es_snapshot_kind *es_snapshot_kinds_newest(const struct es_snapshot_kinds *k);
+
+/* Sets *out if every event of the stream from a version on is in the log, or in an archive that was not deleted. It opens no archive. */
+int es_snapshot_kinds_have_events(const struct es_snapshot_kinds *k, struct esdb_text stream, uint64_t version,
+                                  bool *out, struct esdb_error *err);
+
 /* Returns whether the first events are gone, so that no state can be computed without a snapshot. */
 static inline bool es_snapshot_kinds_lack_events(const struct es_snapshot_kinds *k) {
     return k->first > k->begin;

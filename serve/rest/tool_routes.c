@@ -210,7 +210,7 @@ const struct http_route sv_tool_routes[] = {
      .parameters = {HTTP_ALL(es_snapshot_save_options)}, .headers = HTTP_SEEN, .collects_body = true,
      .takes = HTTP_JSON, .gives = HTTP_JSON},
     {"DELETE", "/snapshots/{stream}", "deleteSnapshots", "Delete snapshots of a stream", "esdb-snapshot delete",
-     sv_run_tool, .parameters = {{es_snapshot_choice_options, "at kind"}}, .gives = HTTP_JSON},
+     sv_run_tool, .parameters = {{es_snapshot_choice_options, "at kind no-require-snapshot"}}, .gives = HTTP_JSON},
     {"GET", "/snapshots/{stream}/list", "listSnapshots", "List the snapshots of a stream", "esdb-snapshot list",
      sv_run_tool, .parameters = {HTTP_ALL(es_as_of_options), HTTP_TABLE, FRESH}, .gives = HTTP_LINES},
     {"POST", "/snapshots/{stream}/prune", "pruneSnapshots", "Delete all but the newest snapshots of a stream",

@@ -222,3 +222,19 @@ leave_behind() {
     assert_equal "$(jq .state.n states | paste -sd' ') $(count 'item-*')" '7200 7200 10'
     assert [ "${sizes[36]}" -le $((sizes[12] + 20)) ]
 }
+
+@test "deleting a kind spares the newest state of a stream whose events are gone" {
+    leave_behind old
+    put live 1 4
+    put young 1 4
+    plain --per-stream --save-snapshot live young
+    run -9 esdb-scavenge -q --keep 1 live old
+    run_split esdb-snapshot delete --kind tagged '*'
+    assert_equal "$status $output" '9 {"kind":"tagged","streams":2}'
+    assert_regex "$stderr" "live: the kind 'tagged' stays, .*--no-require-snapshot"
+    assert_equal "$(plain live)" 4
+    assert_silent esdb-scavenge -q --keep 1 old
+    run -2 esdb-snapshot delete --no-require-snapshot live
+    assert_silent esdb-snapshot delete -q --kind tagged --no-require-snapshot '*'
+    run -4 esdb-snapshot exists live
+}
