@@ -143,7 +143,7 @@ struct esdb_policy {
 /* ESDB_EUSAGE: both limits are 0, which would not exempt the streams, because a broader policy applies to them. */
 ESDB_API int esdb_policy_set(esdb *db, const struct esdb_policy *p, struct esdb_error *err);
 
-/* Records that those of the matching streams which never had a snapshot are logs. Policies and size limits then remove their
+/* Records that those of the matching streams which have no snapshot are logs. Policies and size limits then remove their
  * events even if similar streams have snapshots. */
 ESDB_API int esdb_policy_declare_logs(esdb *db, struct esdb_text pattern, struct esdb_error *err);
 

@@ -152,15 +152,16 @@ static int find_similar(struct es_log_streams *l, struct esdb_text stream, struc
     return rc;
 }
 
-int es_log_streams_include(struct es_log_streams *l, struct esdb_text stream, bool may_presume, bool *is_log,
-                           struct esdb_error *err) {
-    struct member m = {0};
-    int rc = may_presume ? find_similar(l, stream, &m, err) : 0;
-    *is_log = rc == 0 && may_presume && !m.with_snapshot.at;
-    if (rc != 0 || *is_log)
-        return rc;
-    if (!l->has_declarations)
-        rc = es_log_declarations_load(l->db, &l->declarations, err);
+int es_log_streams_presume(struct es_log_streams *l, struct esdb_text stream, bool *is_log, struct esdb_error *err) {
+    struct member m;
+    const int rc = find_similar(l, stream, &m, err);
+    *is_log = rc == 0 && !m.with_snapshot.at;
+    return rc;
+}
+
+int es_log_streams_are_declared(struct es_log_streams *l, struct esdb_text stream, bool *is_log,
+                                struct esdb_error *err) {
+    const int rc = l->has_declarations ? 0 : es_log_declarations_load(l->db, &l->declarations, err);
     l->has_declarations = true;
     *is_log = rc == 0 && es_pattern_list_find(&l->declarations.patterns, stream);
     return rc;

@@ -1,8 +1,8 @@
-/* log_streams.h: decides whether a stream that never had a snapshot is a log, whose events may expire without one.
+/* log_streams.h: decides whether a stream without a snapshot is a log, whose events may expire without one.
  *
- * It is a log if the user has declared that, or else if no similar stream has a snapshot. Streams are similar if they are under the
- * same policy or size limit. Since "*" says nothing about the purpose of a stream, their names must then also agree up to the first
- * character that is no letter. */
+ * It is a log if the user has declared that, or else if it never had a snapshot and no similar stream has one. Streams are similar if
+ * they are under the same policy or size limit. Since "*" says nothing about the purpose of a stream, their names must then also agree
+ * up to the first character that is no letter. */
 #ifndef ES_RETENTION_LOG_STREAMS_H
 #define ES_RETENTION_LOG_STREAMS_H
 
@@ -24,9 +24,10 @@ struct es_log_streams {
 };
 void es_log_streams_release(struct es_log_streams *l);
 
-/* Answers for a stream, provided that it never had a snapshot. Without `may_presume`, only a declaration counts. */
-int es_log_streams_include(struct es_log_streams *l, struct esdb_text stream, bool may_presume, bool *is_log,
-                           struct esdb_error *err);
+/* The first answers for a stream that has no snapshot, and the second for one that never had any. */
+int es_log_streams_are_declared(struct es_log_streams *l, struct esdb_text stream, bool *is_log,
+                                struct esdb_error *err);
+int es_log_streams_presume(struct es_log_streams *l, struct esdb_text stream, bool *is_log, struct esdb_error *err);
 
 /* The streams of a plan that keep their events only because similar streams have snapshots. */
 struct es_unsaved_streams {

@@ -60,8 +60,12 @@ static int ask_newest_snapshot(const struct question *q, struct esdb_error *err)
     const int rc = es_newest_snapshot(q->db, q->loss->stream, &newest, &ever, err);
     if (rc != 0)
         return rc;
-    answer(q, ever ? ES_NEED_NEWER_SNAPSHOT : ES_NEED_FIRST_SNAPSHOT, FMT_TEXT(""), (uint64_t)(newest + 1));
-    return newest >= 0 ? ask_aggregate(q, err) : 0;
+    if (newest < 0) {
+        answer(q, ever ? ES_NEED_ANOTHER_SNAPSHOT : ES_NEED_FIRST_SNAPSHOT, FMT_TEXT(""), 0);
+        return 0;
+    }
+    answer(q, ES_NEED_NEWER_SNAPSHOT, FMT_TEXT(""), (uint64_t)(newest + 1));
+    return ask_aggregate(q, err);
 }
 
 static int ask_consumers(const struct question *q, const struct es_holds *holds, struct esdb_error *err) {
@@ -288,7 +292,7 @@ int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds
         kinds &= ~(unsigned)(ES_NEED_PROJECTION | ES_NEED_REBUILD);
     else if (loss->kind != ES_LOSS_REMOVAL)
         kinds &= ES_NEEDS_OF_STATES;
-    if (kinds & (ES_NEED_FIRST_SNAPSHOT | ES_NEED_NEWER_SNAPSHOT))
+    if (kinds & (ES_NEED_FIRST_SNAPSHOT | ES_NEED_ANOTHER_SNAPSHOT | ES_NEED_NEWER_SNAPSHOT))
         rc = ask_newest_snapshot(&q, err);
     if (rc == 0 && kinds & ES_NEED_CONSUMER)
         rc = ask_consumers(&q, n->holds, err);

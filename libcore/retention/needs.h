@@ -27,14 +27,16 @@ struct es_loss {
 
 enum es_need_kind {
     /* These are given only for events that leave the log. */
-    ES_NEED_FIRST_SNAPSHOT = 1 << 0, /* the stream never had a snapshot */
-    ES_NEED_NEWER_SNAPSHOT = 1 << 1, /* no snapshot covers the events, or the aggregate's own does not */
-    ES_NEED_CONSUMER = 1 << 2,       /* the subscription, parked event, link or projection that is furthest behind */
+    ES_NEED_FIRST_SNAPSHOT = 1 << 0,   /* the stream never had a snapshot */
+    ES_NEED_ANOTHER_SNAPSHOT = 1 << 1, /* it has had snapshots, but none is left */
+    ES_NEED_NEWER_SNAPSHOT =
+        1 << 2,                /* the newest snapshot does not cover the events, or the aggregate's own does not */
+    ES_NEED_CONSUMER = 1 << 3, /* the subscription, parked event, link or projection that is furthest behind */
     /* These are saved states that the loss leaves unable to go on. */
-    ES_NEED_SNAPSHOT = 1 << 3,       /* the snapshots of one kind of fold, or those of programs */
-    ES_NEED_PROJECTION = 1 << 4,     /* it has not folded the events yet */
-    ES_NEED_REBUILD = 1 << 5,        /* a projection must start over, and lacks events for that */
-    ES_NEED_UNFIT_SNAPSHOT = 1 << 6, /* the snapshot that covers the events was made with other schemas */
+    ES_NEED_SNAPSHOT = 1 << 4,       /* the snapshots of one kind of fold, or those of programs */
+    ES_NEED_PROJECTION = 1 << 5,     /* it has not folded the events yet */
+    ES_NEED_REBUILD = 1 << 6,        /* a projection must start over, and lacks events for that */
+    ES_NEED_UNFIT_SNAPSHOT = 1 << 7, /* the snapshot that covers the events was made with other schemas */
     ES_NEEDS_OF_STATES = ES_NEED_SNAPSHOT | ES_NEED_UNFIT_SNAPSHOT | ES_NEED_PROJECTION | ES_NEED_REBUILD
 };
 

@@ -128,18 +128,25 @@ static bool has_size_limit(const struct maker *m, struct esdb_text stream) {
     return false;
 }
 
-/* Finds out whether a policy or a size limit may remove events of a stream that never had a snapshot, as is usual for logs.
+/* Finds the needs that hold the events if the stream has no snapshot. A policy or a size limit removes those of a log all the same.
  * Similar streams count only if the events would be destroyed. */
-static int may_be_log(struct maker *m, struct esdb_text stream, bool is_destroyed, bool *is_log,
-                      struct esdb_error *err) {
+static int find_needs_without_snapshot(struct maker *m, struct esdb_text stream, bool is_destroyed, unsigned *needs,
+                                       struct esdb_error *err) {
     const struct esdb_policy *p = es_policy_of(&m->policies, stream);
     const bool is_limited = has_size_limit(m, stream);
-    *is_log = false;
+    bool is_declared, is_presumed;
+    *needs = ES_NEED_FIRST_SNAPSHOT | ES_NEED_ANOTHER_SNAPSHOT;
     if (m->r->require_snapshot || !(p || is_limited))
         return 0;
-    const bool may_presume = is_limited || m->policies.for_logs.at[p - m->policies.all];
-    *is_log = may_presume && !is_destroyed;
-    return *is_log ? 0 : es_log_streams_include(&m->logs, stream, may_presume, is_log, err);
+    int rc = es_log_streams_are_declared(&m->logs, stream, &is_declared, err);
+    is_presumed = is_limited || m->policies.for_logs.at[p - m->policies.all];
+    if (rc == 0 && !is_declared && is_presumed && is_destroyed)
+        rc = es_log_streams_presume(&m->logs, stream, &is_presumed, err);
+    if (is_declared)
+        *needs = 0;
+    else if (is_presumed)
+        *needs = ES_NEED_ANOTHER_SNAPSHOT;
+    return rc;
 }
 
 /* Lets a cut end before a version. If that is not after its start, it is empty. */
@@ -193,9 +200,10 @@ static bool may_strand_states(const struct maker *m, const struct esdb_cut *cut)
 }
 
 static int hold_for_states_of(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    bool is_log;
-    const int rc = may_be_log(m, cut->stream_id, es_plan_loss_of(m->plan, cut).kind == ES_LOSS_REMOVAL, &is_log, err);
-    return rc == 0 ? hold_for(m, ES_NEEDS_OF_STATES | (is_log ? 0 : ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
+    const bool is_destroyed = es_plan_loss_of(m->plan, cut).kind == ES_LOSS_REMOVAL;
+    unsigned needs;
+    const int rc = find_needs_without_snapshot(m, cut->stream_id, is_destroyed, &needs, err);
+    return rc == 0 ? hold_for(m, ES_NEEDS_OF_STATES | (needs & ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
 }
 
 /* Keeps the events without which a kind of snapshot or a projection could not go on. That depends on where the cuts are archived, so it
@@ -216,11 +224,11 @@ static int hold_for_states(struct maker *m, struct esdb_error *err) {
 
 /* Keeps events that no snapshot covers, so that no state is lost. */
 static int hold_for_snapshot(struct maker *m, struct esdb_cut *cut, struct esdb_error *err) {
-    bool is_log;
+    unsigned needs;
     if (m->r->without_snapshot)
         return 0;
-    const int rc = may_be_log(m, cut->stream_id, false, &is_log, err);
-    return rc == 0 ? hold_for(m, ES_NEED_NEWER_SNAPSHOT | (is_log ? 0 : ES_NEED_FIRST_SNAPSHOT), cut, err) : rc;
+    const int rc = find_needs_without_snapshot(m, cut->stream_id, false, &needs, err);
+    return rc == 0 ? hold_for(m, ES_NEED_NEWER_SNAPSHOT | needs, cut, err) : rc;
 }
 
 /* Lowers cut->before to what snapshots and subscriptions allow. */

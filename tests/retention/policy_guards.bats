@@ -206,3 +206,17 @@ follow_advice() { eval "$(grep -o 'esdb-stream set .*--no-require-snapshot .*' <
     assert_output --partial 'may still use it'
     assert_not_exists cold/a/1-1.archive
 }
+
+@test "a stream whose snapshots were deleted expires once it is declared a log, unless an erasure has discarded them" {
+    esdb-stream set --max-count 1 'log-*'
+    three log-1 log-2
+    save log-1
+    save log-2
+    esdb-snapshot delete -q log-1
+    esdb-scavenge -q --erase log-2-3
+    run -9 esdb-scavenge -q log-1
+    esdb-stream set --no-require-snapshot 'log-*'
+    assert_silent esdb-scavenge -q log-1
+    run -9 esdb-scavenge -q log-2
+    assert_equal "$(left log-1 log-2)" '1 2'
+}
