@@ -1,4 +1,6 @@
 /* doctor_retention.c: whether the retention policies are applied, and what holds expired events back. */
+#include <ctype.h>
+
 #include "cmd/doctor/doctor.h"
 #include "libcore/base/each.h"
 #include "libcore/ops/overdue_events.h"
@@ -53,22 +55,24 @@ static void report_unsaved(struct doctor *d, const esdb_plan *plan) {
 static void report_holders(struct doctor *d, struct es_holders *holders, const char *what) {
     for (ES_EACH(es_holder, h, holders->list)) {
         struct es_holder_words words;
-        es_holder_describe(d->db, h, d->store, &words);
-        cmd_doctor_report(
-            d, (struct doctor_finding){
-                   DOCTOR_NOTE, cmd_doctor_text("%s: %s are kept for %s", words.streams, what, words.who),
-                   .advice = h->is_projection ? "Let it run." : "Let it save a newer snapshot.",
-                   .loss = "If it is no longer used, give up its saved state:", .last_resort = words.command});
+        struct doctor_finding f = {.state = DOCTOR_NOTE};
+        es_holder_describe(holders, h, d->store, &words);
+        f.text = cmd_doctor_text("%s: %s are kept for %s%s%s", words.streams, what, words.who,
+                                 words.others[0] ? "; " : "", words.others);
+        f.advice = cmd_doctor_text("%c%s.", toupper((unsigned char)words.advice[0]), words.advice + 1);
+        f.loss = cmd_doctor_text("%c%s, run:", toupper((unsigned char)words.when[0]), words.when + 1);
+        f.last_resort = words.command;
+        cmd_doctor_report(d, f);
     }
     es_holders_release(holders);
 }
 
 static void report_saved_states(struct doctor *d, const esdb_plan *plan) {
-    struct es_holders of_events = {0}, of_snapshots = {0};
+    struct es_holders of_events = {.db = d->db}, of_snapshots = {.db = d->db};
     struct esdb_error err = {0};
     int rc = es_holders_add_plan(&of_events, plan, &err);
     if (rc == 0)
-        rc = es_holders_add_left_behind(&of_snapshots, d->db, &err);
+        rc = es_holders_add_left_behind(&of_snapshots, &err);
     report_holders(d, &of_events, "expired events");
     report_holders(d, &of_snapshots, "the records of expired snapshots");
     if (rc != 0)

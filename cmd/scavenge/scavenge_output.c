@@ -124,7 +124,7 @@ static void print_cut(esdb *db, const struct cmd_scavenge_request *q, const esdb
 }
 
 static void tell_of_states(esdb *db, const esdb_plan *p) {
-    struct es_holders holders = {0};
+    struct es_holders holders = {.db = db};
     struct esdb_error err = {0};
     size_t count;
     const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
@@ -135,7 +135,7 @@ static void tell_of_states(esdb *db, const esdb_plan *p) {
         cmd_message("%" PRIu64 " stream%s keep%s events that no snapshot covers (--no-require-snapshot)", uncovered,
                     plural(uncovered), uncovered == 1 ? "s" : "");
     cmd_report(es_holders_add_plan(&holders, p, &err), &err);
-    es_holders_tell(db, &holders, "events");
+    es_holders_tell(&holders, "events");
     es_holders_release(&holders);
 }
 

@@ -25,8 +25,7 @@ struct member {
 
 /* ---- groups ---- */
 
-/* Every character beyond ASCII counts as a letter. */
-static struct esdb_text stem_of(struct esdb_text stream) {
+struct esdb_text es_stream_stem(struct esdb_text stream) {
     size_t len = 0;
     for (; len < stream.len; len++) {
         const unsigned char lower = (unsigned char)stream.at[len] | 0x20;
@@ -52,7 +51,7 @@ static bool next_group(const struct es_log_streams *l, struct esdb_text stream, 
         rule += (size_t)(p - l->policies.all);
     }
     const bool is_for_all = fmt_text_is(pattern_of(l, rule), "*");
-    *out = (struct member){.rule = rule, .stem = is_for_all ? stem_of(stream) : FMT_TEXT(""), .stream = stream};
+    *out = (struct member){.rule = rule, .stem = is_for_all ? es_stream_stem(stream) : FMT_TEXT(""), .stream = stream};
     return true;
 }
 

@@ -9,6 +9,9 @@
 #include "format/limits.h"
 #include "libcore/retention/policy.h"
 
+/* Returns the letters with which a name begins. Every character beyond ASCII counts as a letter. */
+struct esdb_text es_stream_stem(struct esdb_text stream);
+
 /* Set the first two members, and zero the rest. Nothing is read before the first question, so an idle scavenge pays nothing. */
 struct es_log_streams {
     esdb *db;

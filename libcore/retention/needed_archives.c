@@ -62,7 +62,7 @@ static void add_holder(void *context, const struct es_need *need) {
 
 static int name_states(const struct es_expiry *x, struct es_needs *needs, bool gives_up, bool is_dry_run,
                        struct esdb_error *err) {
-    struct naming naming = {0};
+    struct naming naming = {.holders = {.db = needs->db}};
     struct esdb_text stream = FMT_TEXT("");
     int rc = 0;
     for (ES_EACH(es_old_archive, old, x->old)) {
@@ -77,7 +77,7 @@ static int name_states(const struct es_expiry *x, struct es_needs *needs, bool g
             rc = es_needs_find(needs, &loss, ES_NEEDS_OF_STATES, add_holder, &naming, err);
     }
     es_needs_warn(needs, is_dry_run);
-    es_holders_tell(needs->db, &naming.holders, x->before_us > 0 ? "old archives" : "archives");
+    es_holders_tell(&naming.holders, x->before_us > 0 ? "old archives" : "archives");
     es_holders_release(&naming.holders);
     return rc != 0 ? rc : es_pass_on(err, naming.fault.code, &naming.fault);
 }

@@ -118,6 +118,11 @@ static uint64_t start_of(const struct es_snapshot_kinds *all, const struct es_sn
     return takes_snapshot ? MAX(kind->fitting.end, all->begin) : all->begin;
 }
 
+int es_kind_can_go_on(const struct es_snapshot_kinds *all, struct esdb_text stream, const struct es_snapshot_kind *kind,
+                      bool *out, struct esdb_error *err) {
+    return es_snapshot_kinds_have_events(all, stream, start_of(all, kind), out, err);
+}
+
 /* Finds the first version that a kind needs. A reader that lacks events already needs those with which its user can still bring it
  * back, such as by --keep-state. UINT64_MAX: none. */
 static int find_first_needed(const struct question *q, const struct es_snapshot_kinds *all,

@@ -78,6 +78,10 @@ typedef void es_need_fn(void *context, const struct es_need *need);
 int es_needs_find(struct es_needs *n, const struct es_loss *loss, unsigned kinds, es_need_fn *fn, void *context,
                   struct esdb_error *err);
 
+/* Sets *out if the reader of a kind has the events to compute its state, from its snapshot or from the beginning. */
+int es_kind_can_go_on(const struct es_snapshot_kinds *all, struct esdb_text stream, const struct es_snapshot_kind *kind,
+                      bool *out, struct esdb_error *err);
+
 /* ---- needs_warning.c ---- */
 
 /* The first few of any number of streams. All zero: none. */

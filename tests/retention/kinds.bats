@@ -81,7 +81,7 @@ leave_behind() {
     seal
     run -9 esdb-scavenge -q --keep 1 a b
     run -9 esdb-scavenge -q --keep 1 a b
-    assert_output --regexp 'a, b: events are kept for the fold "tagged", which last saved a snapshot at 20..-'
+    assert_output --regexp 'a: events are kept for the fold "tagged", which last saved a snapshot at 20..-.*b: events are kept'
     assert_equal "$(plain --save-snapshot a)" 9
     esdb-snapshot delete -q --kind tagged b
     assert_silent esdb-scavenge -q --keep 1 a b
@@ -112,7 +112,7 @@ leave_behind() {
     assert_silent esdb-scavenge -q
     assert_equal "$(plain a) $(count a) $(plain b) $(count b)" '10 1 10 1'
     run esdb-doctor
-    assert_output --regexp 'a, b: the records of expired snapshots are kept for the fold .*tagged'
+    assert_output --regexp 'b: the records of expired snapshots are kept for the fold .*tagged'
 }
 
 @test "a fold holds events that go to a directory if it could not start over" {
@@ -237,4 +237,64 @@ leave_behind() {
     run -2 esdb-snapshot delete --no-require-snapshot live
     assert_silent esdb-snapshot delete -q --kind tagged --no-require-snapshot '*'
     run -4 esdb-snapshot exists live
+}
+
+@test "the advice reaches only streams of similar names, in a limited number of messages" {
+    leave_behind order-1 order-2 user1a user1b {a..j}-1
+    put orders-1 1 4
+    put userland 1 4
+    plain --per-stream --save-snapshot orders-1 userland
+    seeded --per-stream --save-snapshot orders-1 userland
+    esdb-stream set --max-count 1 '*'
+    run -9 esdb-scavenge -q
+    assert_equal "$(grep -c 'run: ' <<<"$output")" 10
+    assert_output --partial 'the same goes for 4 more streams'
+    follow_advice "$output"
+    run -9 esdb-scavenge -q
+    assert_output --regexp "tagged 'order-\*'.*tagged 'user1\*'"
+    follow_advice "$output"
+    assert_silent esdb-scavenge -q
+    assert_equal "$(plain orders-1) $(plain userland)" '4 4'
+}
+
+@test "the only kind of a stream is named too, and the advice turns the stream into a log" {
+    local stream
+    put log-1 1 4
+    put log-2 1 4
+    esdb-link create l log-1 --jq .
+    esdb-link run --once
+    plain --per-stream --save-snapshot 'log-*'
+    plain --link l --save-snapshot
+    put log-1 5 8
+    put log-2 5 8
+    esdb-link run --once
+    for stream in 'log-*' '$link:l'; do esdb-stream set --max-count 1 "$stream"; done
+    run -9 esdb-scavenge -q
+    assert_output --regexp 'log-1, log-2: events are kept for the fold "tagged", which last saved a snapshot at 20..-[^;]*; let it save a newer one'
+    local said=$output
+    run esdb-doctor
+    assert_output --regexp 'log-1, log-2: expired events are kept for the fold .*tagged.*, which last saved'
+    assert_output --partial "--kind tagged 'log-*' && esdb-stream set"
+    bash -ec "$(sed -n 's/.*, run: //p' <<<"$said")"
+    assert_silent esdb-scavenge -q
+    assert_equal "$(count 'log-*')" 2
+}
+
+@test "a fold that an erasure has given up is not told to save a newer snapshot, and is deleted only where it is lost" {
+    local stream
+    esdb-stream set --max-count 2 'a-*'
+    for stream in a-1 a-2 a-3; do put "$stream" 1 5; done
+    plain --per-stream --save-snapshot 'a-*'
+    esdb-scavenge -q
+    scavenge --erase a-1-5 --erase a-2-5
+    put a-1 6 9
+    put a-2 6 9
+    run -9 esdb-scavenge -q
+    assert_output --regexp 'a-1: events are kept for the fold "tagged".*; it cannot go on'
+    refute_output --partial 'save a newer'
+    bash -ec "$(sed -n 's/.*to release them, run: //p' <<<"$output")"
+    assert_equal "$(plain a-3)" 5
+    run -9 esdb-scavenge -q
+    bash -ec "$(sed -n 's/.*if these streams are logs, run: //p' <<<"$output")"
+    assert_silent esdb-scavenge -q
 }
