@@ -94,8 +94,8 @@ static int parked_is_stale(struct es_copies *c, const struct fmt_event *e, bool 
 /* ---- snapshots ---- */
 
 struct saved {
-    uint64_t version, of;  /* in "$snapshot:STREAM", and of the stream */
-    struct esdb_text fold; /* only during the search */
+    uint64_t version, of;       /* in "$snapshot:STREAM", and of the stream */
+    struct es_saved_state kind; /* only during the search */
     bool stale;
 };
 
@@ -111,8 +111,7 @@ static void apply_erasure(const struct snapshot_search *search, const struct esd
         return;
     const struct esdb_text kept = es_kept_states_of(record);
     for (ES_EACH(saved, s, *search->all))
-        s->stale |=
-            s->of >= erased.version && !es_kept_states_include(kept, (struct es_saved_state){search->stream, s->fold});
+        s->stale |= s->of >= erased.version && !es_kept_states_include_copy(kept, s->kind, s->version);
 }
 
 /* Processes the next event of "$snapshot:STREAM" or "$meta:STREAM". */
@@ -126,8 +125,8 @@ static int follow(void *context, const struct esdb_event *e) {
     }
     if (!fmt_snapshot_decode(&f, &snapshot) || snapshot.deletes)
         return 0;
-    struct saved s = {e->version, snapshot.version, fmt_json_get(snapshot.metadata, "fold"), false};
-    const int rc = s.fold.len > 0 ? es_pool_keep(&search->folds, &s.fold) : 0;
+    struct saved s = {e->version, snapshot.version, es_state_of_snapshot(search->stream, snapshot.metadata), false};
+    const int rc = s.kind.name.len > 0 ? es_pool_keep(&search->folds, &s.kind.name) : 0;
     return rc == 0 ? es_buffer_add(search->all, &s, sizeof s) : rc;
 }
 

@@ -129,6 +129,7 @@ struct check {
     uint64_t saved_us; /* nor are newer events */
     bool is_snapshot;
     struct es_saved_state snapshot;
+    uint64_t record;                 /* its version in "$snapshot:STREAM" */
     struct es_stream_filter streams; /* of one selector */
     struct es_forgotten_streams forgotten;
     bool is_erased;
@@ -138,7 +139,7 @@ static int check_erasure(void *context, const struct esdb_event *e) {
     struct check *c = context;
     struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
     struct es_erased_event erased; /* of a permanent deletion: time 0 */
-    if (c->is_snapshot && es_kept_states_include(es_kept_states_of(e), c->snapshot))
+    if (c->is_snapshot && es_kept_states_include_copy(es_kept_states_of(e), c->snapshot, c->record))
         return 0;
     (void)es_erased_event_read(e, &erased);
     if (!fmt_is_system(stream))
@@ -201,7 +202,8 @@ int es_link_snapshot_is_stale(esdb *db, const struct fmt_event *e, bool *out, st
     struct check c = {.position = s.checked,
                       .saved_us = e->epoch_us,
                       .is_snapshot = true,
-                      .snapshot = {stream, fmt_json_get(s.metadata, "fold")},
+                      .snapshot = es_state_of_snapshot(stream, s.metadata),
+                      .record = e->version,
                       .is_erased = s.version < begin};
     return check_sources(db, &c, s.sources, out, err);
 }

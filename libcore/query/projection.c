@@ -125,7 +125,8 @@ bool es_projection_may_contain(esdb *db, const struct es_projection *p, struct e
 static int check_erasure(struct check *c, struct esdb_text stream, const struct esdb_event *e) {
     struct es_erased_event erased = {0}; /* of a permanent deletion: version 0 */
     const bool is_hash = fmt_is_system(stream);
-    if (!c->p->is_unsaved && es_kept_states_include(es_kept_states_of(e), (struct es_saved_state){.name = c->p->name}))
+    if (!c->p->is_unsaved &&
+        es_kept_states_include_copy(es_kept_states_of(e), (struct es_saved_state){.name = c->p->name}, c->p->position))
         return 0;
     if (is_hash && !c->p->is_unsaved)
         return es_forgotten_streams_add(&c->forgotten, &c->streams, e, c->p->position);

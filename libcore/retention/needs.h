@@ -6,6 +6,7 @@
 #ifndef ES_RETENTION_NEEDS_H
 #define ES_RETENTION_NEEDS_H
 
+#include "format/text/compare.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/pool.h"
 #include "libcore/base/warning.h"
@@ -68,7 +69,8 @@ void es_needs_release(struct es_needs *n);
 /* Returns the projection or the snapshots that have a need among ES_NEEDS_OF_STATES. */
 static inline struct es_saved_state es_need_state(const struct es_need *need) {
     const bool is_projection = need->kind & (ES_NEED_PROJECTION | ES_NEED_REBUILD);
-    return (struct es_saved_state){is_projection ? FMT_TEXT("") : need->stream, need->name};
+    const bool is_aggregate = need->name.len == 0 && fmt_text_is(need->snapshot_kind, ES_KIND_OF_AGGREGATES);
+    return (struct es_saved_state){is_projection ? FMT_TEXT("") : need->stream, need->name, is_aggregate};
 }
 
 /* The name of a consumer is valid as long as the holds, and other texts during the call. */

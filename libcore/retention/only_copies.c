@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -13,6 +15,7 @@
 #include "libcore/fold/keep_state.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/replica/older_nodes.h"
+#include "libcore/retention/kept_copies.h"
 #include "libcore/retention/saved_projections.h"
 
 #define STATE_NAME_ROOM (FMT_NAME_ROOM + ES_FORMER_KIND_ROOM)
@@ -30,11 +33,11 @@ static struct esdb_text name_of(struct es_saved_state s, char room[STATE_NAME_RO
     *kind = s.name;
     if (s.stream.len == 0)
         return s.name;
+    const struct esdb_text called =
+        es_snapshot_name_of(&(struct es_snapshot_kind){.fold = s.name, .is_aggregate = s.is_aggregate});
     const size_t kind_at = (size_t)snprintf(room, STATE_NAME_ROOM, "%.*s:", (int)s.stream.len, s.stream.at);
-    size_t len =
-        fmt_text_begins(s.name, "\"") ? fmt_json_decode(s.name, room + kind_at, ES_FORMER_KIND_ROOM) : SIZE_MAX;
-    if (len > ES_FORMER_KIND_ROOM)
-        len = (size_t)snprintf(room + kind_at, ES_FORMER_KIND_ROOM, ES_KIND_OF_PROGRAMS);
+    const size_t len = MIN(called.len, ES_FORMER_KIND_ROOM);
+    memcpy(room + kind_at, called.at, len);
     *kind = (struct esdb_text){room + kind_at, len};
     return (struct esdb_text){room, kind_at + len};
 }
@@ -95,7 +98,8 @@ static void note_at_risk(void *context, const struct es_need *need) {
         return;
     for (ES_EACH(state_at_risk, known, g->at_risk))
         if (fmt_text_equal(known->state.stream, added.state.stream) &&
-            fmt_text_equal(known->state.name, added.state.name))
+            fmt_text_equal(known->state.name, added.state.name) &&
+            known->state.is_aggregate == added.state.is_aggregate)
             return;
     added.is_kept = is_chosen(g, added.state);
     if (es_pool_keep(&g->texts, &added.state.stream) < 0 || es_pool_keep(&g->texts, &added.state.name) < 0 ||
@@ -124,7 +128,7 @@ static bool has_snapshots_called(esdb *db, struct esdb_text stream, struct esdb_
     bool has_some = false;
     (void)es_snapshot_kinds_load(&kinds, stream, NULL);
     for (ES_EACH(es_snapshot_kind, kind, kinds.list))
-        has_some |= is_called((struct es_saved_state){stream, kind->fold}, json);
+        has_some |= is_called((struct es_saved_state){stream, kind->fold, kind->is_aggregate}, json);
     es_snapshot_kinds_release(&kinds);
     return has_some;
 }
@@ -192,10 +196,22 @@ int es_guard_check(struct es_guard *g, struct esdb_error *err) {
 
 /* ---- keeping ---- */
 
+/* The caller ends the list unless it is empty. */
+static int list_state(esdb *db, struct es_saved_state state, struct es_kept_copies *copies, struct es_buffer *out,
+                      struct esdb_error *err) {
+    const int rc = es_kept_copies_choose(db, state, copies, err);
+    if (out->len == 0)
+        es_put_array(out, NULL);
+    es_kept_state_put(state, copies, out);
+    return rc;
+}
+
 /* All records of a stream list the same states. Otherwise a later event could discard a snapshot that an earlier one keeps. */
 static int list_chosen(void *context, struct esdb_text stream, const struct es_erased_event *event,
                        struct es_buffer *out, struct esdb_error *err) {
     struct es_guard *g = context;
+    struct es_kept_copies copies;
+    int rc = 0;
     if (g->choice.len == 0)
         return 0;
     es_guard_ask(g, stream, event);
@@ -203,28 +219,56 @@ static int list_chosen(void *context, struct esdb_text stream, const struct es_e
         return es_pass_on(err, g->doubt.code, &g->doubt);
     for (ES_EACH(state_at_risk, s, g->at_risk)) {
         const struct esdb_text of = s->state.stream;
-        if (!s->is_kept || !(of.len == 0 || fmt_is_link_stream(of) || fmt_text_equal(of, stream)))
-            continue;
-        if (out->len == 0)
-            es_put_array(out, NULL);
-        es_kept_state_put(s->state, out);
+        if (rc == 0 && s->is_kept && (of.len == 0 || fmt_is_link_stream(of) || fmt_text_equal(of, stream)))
+            rc = list_state(g->needs.db, s->state, &copies, out, err);
     }
     if (out->len > 0)
         es_put_array_end(out);
-    return 0;
+    return rc;
 }
 
-static int list_recorded(void *record, struct esdb_text stream, const struct es_erased_event *event,
+static void warn_of_earlier_copy(struct esdb_text recorded, struct es_saved_state state,
+                                 const struct es_kept_copies *copies) {
+    char room[STATE_NAME_ROOM];
+    struct esdb_text kind;
+    const bool has_copy = state.stream.len == 0 || copies->record_count > 0;
+    if (!has_copy ||
+        es_kept_states_include_copy(recorded, state, state.stream.len == 0 ? copies->since : copies->records[0]))
+        return;
+    es_warn_once(
+        ES_WARN_REMAINING_COPIES,
+        "an erasure has kept the saved state %s, which goes on from an earlier copy in this store. If data was removed "
+        "from such a state before the erasure, remove it again",
+        ES_SHELL_TEXT(name_of(state, room, &kind)));
+}
+
+/* A store that was restored to an earlier point lacks the copies that the record names, so they are chosen again. */
+static int list_recorded(void *context, struct esdb_text stream, const struct es_erased_event *event,
                          struct es_buffer *out, struct esdb_error *err) {
-    (void)stream, (void)event, (void)err;
-    es_buffer_add_text(out, es_kept_states_of(record));
-    return 0;
+    const struct es_recorded_keeper *k = context;
+    const struct esdb_text recorded = es_kept_states_of(k->record);
+    struct fmt_json_walk w;
+    struct esdb_text element;
+    int rc = 0;
+    (void)stream, (void)event;
+    if (recorded.len == 0)
+        return 0;
+    for (fmt_json_walk_init(&w, recorded); rc == 0 && fmt_json_element(&w, &element);) {
+        char room[FMT_NAME_ROOM];
+        struct es_saved_state state;
+        struct es_kept_copies copies;
+        if (es_kept_state_read(element, room, &state) && (rc = list_state(k->db, state, &copies, out, err)) == 0)
+            warn_of_earlier_copy(recorded, state, &copies);
+    }
+    if (out->len > 0)
+        es_put_array_end(out);
+    return rc;
 }
 
-void es_keep_as_recorded(struct es_keeper *keeper, esdb *db, const struct esdb_event *record) {
+void es_keep_as_recorded(struct es_recorded_keeper *k, esdb *db, const struct esdb_event *record) {
     assert(!db->keeper);
-    *keeper = (struct es_keeper){list_recorded, (void *)(uintptr_t)record};
-    db->keeper = keeper;
+    *k = (struct es_recorded_keeper){{list_recorded, k}, db, record};
+    db->keeper = &k->keeper;
 }
 
 /* ---- opening ---- */

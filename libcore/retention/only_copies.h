@@ -38,7 +38,12 @@ void es_guard_ask(struct es_guard *g, struct esdb_text stream, const struct es_e
 int es_guard_check(struct es_guard *g, struct esdb_error *err);
 
 /* Makes the records that the handle writes keep the same states as `record`, until db->keeper is cleared. Both are borrowed. */
-void es_keep_as_recorded(struct es_keeper *keeper, esdb *db, const struct esdb_event *record);
+struct es_recorded_keeper {
+    struct es_keeper keeper;
+    esdb *db;
+    const struct esdb_event *record;
+};
+void es_keep_as_recorded(struct es_recorded_keeper *k, esdb *db, const struct esdb_event *record);
 
 /* Adds "the projection NAME" or "the snapshots STREAM:KIND" to a list for a message, or counts it if the list is long. */
 struct es_name_list {

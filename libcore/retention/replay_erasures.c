@@ -233,7 +233,7 @@ static int take_all(struct taking *t) {
     const struct esdb_settings *from = &t->from->settings.user, *to = &t->to->settings.user;
     struct esdb_event e;
     struct es_horizon visible;
-    struct es_keeper keeper;
+    struct es_recorded_keeper keeper;
     esdb_cursor *c;
     if (memcmp(from->store_id, to->store_id, sizeof from->store_id) != 0)
         return es_fail(t->err, ESDB_EUSAGE, "%s: is a different store; its erasures do not apply", t->from->path);

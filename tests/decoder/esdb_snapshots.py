@@ -60,6 +60,7 @@ class Snapshot:
 
     def __init__(self, line, e):
         self.position, self.event_type = e["position"], e["event_type"]
+        self.record = e["version"]
         own = members(line)
         said = members(own.get("metadata", ""))
         if "latest" not in said or (said["latest"] != "null" and number(said["latest"]) is None):
@@ -102,8 +103,13 @@ def outlasts(s: Snapshot, stream: str, erasure: object) -> bool:
     """Whether the snapshot still counts after an $event-erased with this data (S5, and "Kept states")."""
     if not isinstance(erasure, dict) or not isinstance(erasure.get("version"), int) or s.version < erasure["version"]:
         return True
-    fold = json.loads(members(s.metadata or "").get("fold", "null"))
-    return any(kept.get("stream_id") == stream and kept.get("fold") == fold for kept in erasure.get("kept", []))
+    metadata = json.loads(s.metadata) if (s.metadata or "").startswith("{") else {}
+    kind = metadata.get("fold", "$aggregate" in metadata)
+    return any(
+        s.record in kept.get("records", []) or (s.record >= kept["since"] and kept.get("fold", "$aggregate" in kept) == kind)
+        for kept in erasure.get("kept", [])
+        if kept.get("stream_id") == stream
+    )
 
 
 def count(events, stream):

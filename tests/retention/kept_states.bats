@@ -9,6 +9,12 @@ total() { esdb-fold --name total --init 0 --reduce '. + 1' 'a*' -t T "$@"; }
 count() { esdb-fold --init 0 --reduce '. + 1' "$@"; }
 log_sum() { cat s/log/* | cksum; }
 
+# in_python CODE: runs it with the open `store`.
+in_python() {
+    PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python LD_LIBRARY_PATH=$(dirname "$(command -v esdb-read)")/.. \
+        python3 -c "import libesdb; store = libesdb.Store('s'); $1"
+}
+
 # refuses REGEX COMMAND...: it fails with status 9, and changes nothing.
 refuses() {
     local before
@@ -174,4 +180,70 @@ END
     assert_equal "$(total)" 13
     put a2 6 6
     assert_regex "$(status_of POST 'a2/truncate?before=6&no-require-snapshot')" '^20'
+}
+
+@test "only the copy from which a reader goes on is kept, and not those that were replaced, pruned or deleted" {
+    local stream decoder=$BATS_TEST_DIRNAME/../decoder
+    save() { esdb-snapshot save -q --version "$2" "${@:4}" "$1" <<<"{\"memo\":\"$3\"}"; }
+    for stream in corrected pruned deleted older program; do
+        put "$stream" 1 4
+        save "$stream" 2 private -m fold=tagged
+    done
+    save corrected 2 clean -m fold=tagged
+    save program 2 clean
+    for stream in pruned older; do save "$stream" 3 clean -m fold=tagged; done
+    save deleted 3 private -m fold=tagged
+    save deleted 2 clean -m fold=tagged
+    esdb-snapshot delete -q --at 3 deleted
+    esdb-snapshot prune -q --keep 1 pruned
+    scavenge --keep 3 --all
+    esdb-scavenge -q --keep-state --no-compact --erase={corrected,pruned,deleted,older,program}-3
+    assert_equal "$(python3 "$decoder/esdb_decode.py" s | python3 "$decoder/esdb_snapshots.py" older | jq -r .state.memo)" clean
+    esdb-scavenge -q
+    run -1 grep -r private s
+    for stream in corrected pruned deleted older program; do
+        assert_equal "$(esdb-snapshot load "$stream")" '{"memo":"clean"}'
+    done
+}
+
+@test "the earlier states of a kept projection and of a link's fold are discarded" {
+    last() { esdb-fold --reduce '.memo = $event.data.memo' "$@"; }
+    note() {
+        esdb-append -q -t T -d memo="$1" --event-id "$2" a
+        esdb-link run --once
+        last --name last a
+        last --link l --save-snapshot
+    }
+    put a 1 2
+    esdb-link create l a --jq .
+    note private memo
+    note clean other
+    scavenge --keep 2 a '$link:l'
+    esdb-scavenge -q --erase memo --keep-state
+    run -1 grep -r private s
+    assert_equal "$(last --name last a) $(last --link l)" '{"memo":"clean"} {"memo":"clean"}'
+}
+
+@test "a store that is restored to an earlier point keeps the copies of that time, and says so" {
+    outlive_events
+    esdb-backup -q --copy backup
+    put a 7 7
+    total
+    count --save-snapshot a
+    esdb-scavenge -q --erase memo --keep-state
+    run -0 esdb-backup restore --erasures s backup restored
+    assert_output --partial 'goes on from an earlier copy'
+    assert_equal "$(total -S restored) $(count -S restored a)" '6 6'
+}
+
+@test "the kind of an aggregate has one name in refusals, for --keep-state and for its deletion" {
+    put a 1 5
+    in_python 'p = store.load_aggregate("a"); store.save_snapshot("a", 5, p.version, read_at=p.read_at)'
+    esdb-scavenge -q --keep 2 a
+    refuses 'only copy of the snapshots a:aggregate' esdb-scavenge --erase a-5
+    assert_empty_stderr esdb-scavenge --erase a-5 --keep-state=aggregate
+    assert_equal "$(esdb-snapshot load a)" 5
+    put a 6 8
+    refuses 'needed by the snapshots a:aggregate' esdb-stream truncate --before 7 a
+    esdb-snapshot delete --kind aggregate --no-require-snapshot a
 }
