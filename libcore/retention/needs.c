@@ -25,7 +25,7 @@ struct question {
 /* Reports a reader that needs the stream from a version on, if the loss reaches that far. */
 static void answer(const struct question *q, enum es_need_kind kind, struct esdb_text name, uint64_t version) {
     if (q->kinds & kind && version < q->loss->before)
-        q->fn(q->context, &(struct es_need){kind, name, q->loss->stream, version, FMT_TEXT("")});
+        q->fn(q->context, &(struct es_need){kind, name, q->loss->stream, version, FMT_TEXT(""), false});
 }
 
 /* The same for one that has processed everything before a position. */
@@ -49,7 +49,7 @@ static int ask_aggregate(const struct question *q, struct esdb_error *err) {
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     if (s.version + 1 < q->loss->before)
         q->fn(q->context, &(struct es_need){ES_NEED_NEWER_SNAPSHOT, FMT_TEXT(""), q->loss->stream, s.version + 1,
-                                            FMT_TEXT(ES_KIND_OF_AGGREGATES)});
+                                            FMT_TEXT(ES_KIND_OF_AGGREGATES), false});
     esdb_snapshot_release(&s);
     return 0;
 }
@@ -155,7 +155,7 @@ static int ask_kind(const struct question *q, const struct es_snapshot_kinds *al
         return rc;
     const bool is_unfit = kind->fitting.end < kind->latest.end && needed < kind->latest.end;
     q->fn(q->context, &(struct es_need){is_unfit ? ES_NEED_UNFIT_SNAPSHOT : ES_NEED_SNAPSHOT, kind->fold, loss->stream,
-                                        MAX(needed, loss->from), es_snapshot_name_of(kind)});
+                                        MAX(needed, loss->from), es_snapshot_name_of(kind), false});
     return 0;
 }
 
@@ -188,12 +188,16 @@ static uint64_t first_needed(const struct es_snapshot_kinds *k, const struct es_
 
 static int ask_erased_snapshots(const struct question *q, struct es_needs *n, struct esdb_text stream,
                                 struct esdb_error *err) {
-    const int rc = collect(q->db, &(struct selection){q->loss, stream, true, !n->asks_first}, &n->erased, err);
-    for (ES_EACH(es_snapshot_kind, kind, n->erased.list))
-        if (rc == 0 && !kind->is_replaced && can_read_from(q->db, stream, &n->erased, kind->latest.end) &&
-            !can_read_from(q->db, stream, &n->kept, first_needed(&n->kept, kind)))
-            q->fn(q->context,
-                  &(struct es_need){ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first, es_snapshot_name_of(kind)});
+    int rc = collect(q->db, &(struct selection){q->loss, stream, true, !n->asks_first}, &n->erased, err);
+    for (ES_EACH(es_snapshot_kind, kind, n->erased.list)) {
+        struct es_need need = {ES_NEED_SNAPSHOT, kind->fold, stream, n->kept.first, es_snapshot_name_of(kind), false};
+        const uint64_t needed = first_needed(&n->kept, kind);
+        if (rc != 0 || kind->is_replaced || !can_read_from(q->db, stream, &n->erased, kind->latest.end) ||
+            can_read_from(q->db, stream, &n->kept, needed))
+            continue;
+        rc = es_snapshot_kinds_have_events(&n->kept, stream, needed, &need.lacks_only_archives, err);
+        q->fn(q->context, &need);
+    }
     return rc;
 }
 
@@ -251,6 +255,14 @@ static int ask_rebuild(const struct question *q, const struct es_saved_projectio
     return 0;
 }
 
+/* The projection lacks events to be rebuilt after an erasure. */
+static void answer_for_erased(const struct question *q, const struct es_saved_projection *p) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = true};
+    if (q->kinds & ES_NEED_REBUILD)
+        q->fn(q->context, &(struct es_need){ES_NEED_REBUILD, fmt_text(p->name), q->loss->stream, q->loss->from,
+                                            FMT_TEXT(""), es_range_check(q->db, p->made.query, &check, NULL) == 0});
+}
+
 static int ask_projection(const struct question *q, struct es_saved_projection *p, struct esdb_error *err) {
     const struct es_loss *loss = q->loss;
     if (loss->kind == ES_LOSS_ERASURE) {
@@ -262,7 +274,7 @@ static int ask_projection(const struct question *q, struct es_saved_projection *
         if (lacks_events && loss->before == UINT64_MAX) /* a rebuild needs nothing of a stream that is gone */
             rc = es_saved_projection_lacks_others(q->db, p, loss->stream, &lacks_events, err);
         if (lacks_events)
-            answer(q, ES_NEED_REBUILD, fmt_text(p->name), loss->from);
+            answer_for_erased(q, p);
         return rc;
     }
     if (!es_stream_filter_wants(&p->streams, loss->stream))

@@ -47,6 +47,7 @@ struct es_need {
     struct esdb_text stream; /* that of the loss, or that of a link which has copied from it */
     uint64_t version; /* the first one that is needed; for snapshots that are erased, the first one left in the log */
     struct esdb_text snapshot_kind; /* as from es_snapshot_name_of(), if one kind has the need; else empty */
+    bool lacks_only_archives;       /* an erased state could be computed again from archives that are out of reach */
 };
 
 /* Set `db`, and zero the rest. Projections and links are read once, at the first question about them. */

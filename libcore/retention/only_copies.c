@@ -23,7 +23,7 @@
 
 struct state_at_risk {
     struct es_saved_state state;
-    bool is_kept;
+    bool is_kept, lacks_only_archives;
 };
 
 /* ---- names ---- */
@@ -93,7 +93,7 @@ struct question {
 static void note_at_risk(void *context, const struct es_need *need) {
     const struct question *q = context;
     struct es_guard *g = q->guard;
-    struct state_at_risk added = {.state = es_need_state(need)};
+    struct state_at_risk added = {.state = es_need_state(need), .lacks_only_archives = need->lacks_only_archives};
     if (q->deleted.len > 0 && fmt_text_equal(added.state.stream, q->deleted))
         return;
     for (ES_EACH(state_at_risk, known, g->at_risk))
@@ -165,18 +165,23 @@ static int check_names(const struct es_guard *g, const char *lost, struct esdb_e
     return 0;
 }
 
-static int refuse(const char *lost, struct esdb_error *err) {
+/* Of `count` states, `unreached` lack only archives that are out of reach. */
+static int refuse(const char *lost, size_t count, size_t unreached, struct esdb_error *err) {
+    const char *cause = unreached == 0 ? "older events were removed"
+                        : unreached < count
+                            ? "older events were removed, or their archives are out of reach; bring those back first"
+                            : "the archives of older events are out of reach; bring them back, and try again";
     return es_fail(
         err, ESDB_ENEEDED,
-        "nothing was changed: this would destroy the only copy of %s, because older events were removed. If a state "
+        "nothing was changed: this %s destroy the only copy of %s, because %s. If a state "
         "holds nothing that must go, as a total does, --keep-state=NAME keeps it, and --keep-state keeps all; "
         "--no-require-snapshot gives up the others",
-        lost);
+        unreached < count ? "would" : "may", lost, cause);
 }
 
 int es_guard_check(struct es_guard *g, struct esdb_error *err) {
     struct es_name_list lost = {0};
-    size_t count = 0;
+    size_t count = 0, unreached = 0;
     int rc = 0;
     if (g->doubt.code != 0 && !g->may_give_up)
         return es_fail(err, es_is_shortage(g->doubt.code) ? g->doubt.code : ESDB_ENEEDED,
@@ -187,9 +192,11 @@ int es_guard_check(struct es_guard *g, struct esdb_error *err) {
         if (!s->is_kept)
             es_name_list_add_state(&lost, s->state);
         count += !s->is_kept;
+        unreached += !s->is_kept && s->lacks_only_archives;
     }
     if (count > 0)
-        rc = g->may_give_up ? check_names(g, es_name_list_end(&lost), err) : refuse(es_name_list_end(&lost), err);
+        rc = g->may_give_up ? check_names(g, es_name_list_end(&lost), err)
+                            : refuse(es_name_list_end(&lost), count, unreached, err);
     es_buffer_release(&lost.text);
     return rc;
 }

@@ -247,3 +247,15 @@ END
     refuses 'needed by the snapshots a:aggregate' esdb-stream truncate --before 7 a
     esdb-snapshot delete --kind aggregate --no-require-snapshot a
 }
+
+@test "while archives are out of reach, the refusal says so, and bringing them back ends it" {
+    outlive_events --archive=cold
+    mv cold away
+    mkdir cold
+    refuses 'snapshots .*, the projection total, because the archives of older events are out of reach; bring them back' esdb-scavenge --erase memo
+    rmdir cold
+    mv away cold
+    assert_empty_stderr esdb-scavenge --erase memo --dry-run --archive=cold
+    esdb-archive delete -q --before now --archive=cold a
+    refuses 'because older events were removed\.' esdb-scavenge --erase memo
+}
