@@ -259,3 +259,9 @@ END
     esdb-archive delete -q --before now --archive=cold a
     refuses 'because older events were removed\.' esdb-scavenge --erase memo
 }
+
+@test "Python names its own argument if a state to keep is misspelt" {
+    outlive_events
+    run -1 in_python 'store.erase("memo", keep_state="totl", require_snapshot=False)'
+    assert_output --partial 'UsageError: nothing was changed: keep_state names "totl"'
+}

@@ -160,6 +160,8 @@ def _exception(code: int, cause: Any) -> Error:
     message = message.replace("--ignore-subscriptions", "ignore_subscriptions=True")
     if kind is StillNeeded:
         message = message.replace("--keep-state=NAME", "keep_state=[NAME]").replace("--keep-state", "keep_state=True")
+    elif kind is UsageError and message.startswith("nothing was changed"):
+        message = message.replace("--keep-state", "keep_state")
     if kind is SystemFailure:
         error = kind(-code, message)  # the code is -errno
     else:
