@@ -127,7 +127,9 @@ static int check_progress(struct doctor *d, const char *name, struct esdb_error 
     const int rc = es_projection_is_stranded(d->db, fmt_text(name), &is_stranded, err);
     if (rc != 0 || !is_stranded)
         return rc != 0 ? rc : check_lag(d, name, err);
-    struct doctor_finding f = {DOCTOR_WARNING, .advice = ES_REBUILD_ADVICE};
+    struct doctor_finding f = {
+        DOCTOR_WARNING,
+        .advice = "If one of its streams was deleted by mistake, use esdb-stream undelete. " ES_REBUILD_ADVICE};
     f.text = cmd_doctor_text("the projection %s must be rebuilt, but older events were removed", name);
     cmd_doctor_report(d, f);
     return 0;

@@ -77,9 +77,11 @@ int es_stream_delete_by_hand(esdb *db, struct esdb_text stream_id, int64_t expec
         return close_stream(db, stream_id, expected, reason, consent, out, err);
     const uint64_t first = es_first_visible(db, stream_id);
     const int rc = es_stream_delete_because(db, stream_id, expected, false, reason, out, err);
-    if (rc == 0)
-        es_warn_of_unreached(db, stream_id, first);
-    return rc;
+    if (rc != 0)
+        return rc;
+    es_warn_of_unreached(db, stream_id, first);
+    es_warn_of_stranded_by_deletion(db, stream_id);
+    return 0;
 }
 
 int es_stream_undelete_and_warn(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_receipt *out,

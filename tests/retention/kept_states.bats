@@ -265,3 +265,19 @@ END
     run -1 in_python 'store.erase("memo", keep_state="totl", require_snapshot=False)'
     assert_output --partial 'UsageError: nothing was changed: keep_state names "totl"'
 }
+
+@test "a soft deletion and the doctor name a projection that cannot be rebuilt, and an undeletion brings it back" {
+    outlive_events
+    put a2 1 2
+    total
+    put a3 1 1
+    assert_empty_stderr esdb-stream delete a3
+    run -0 esdb-stream delete a2
+    assert_output --regexp 'a2: projection total cannot go on.*undelete.*\[affected-consumers\]'
+    run esdb-doctor
+    assert_output --regexp 'projection total must be rebuilt.*undelete'
+    assert_empty_stderr esdb-stream undelete a2
+    assert_equal "$(total)" 8
+    assert_empty_stderr esdb-stream delete a
+    assert_equal "$(total)" 2
+}

@@ -196,13 +196,11 @@ class World:
     def give_up_removed(self):
         self.model.given_up |= {name for events in self.model.events.values() for name in events} - self.remaining()
 
-    def check_projection(self, said, has_deleted=False):
+    def check_projection(self, said):
         refusal = self.project()
         if not refusal:
             return
-        # A deletion names no projection, and its refusal changes nothing.
-        is_by_deletion = has_deleted and re.search('after a stream was deleted|deleted with their archives', refusal)
-        if 'projection total cannot go on' not in said and not is_by_deletion:
+        if 'projection total cannot go on' not in said:
             raise Fault('the projection is lost in silence')
         if '--keep-state' in refusal:
             refusal = self.project('--keep-state')
@@ -356,19 +354,20 @@ class World:
         stream = self.pick_stream()
         self.check_projection('')
         saved, lost = set(self.model.saved), set(self.model.lost)
-        if self.call('esdb-stream', 'delete', stream).stderr:
+        said = self.call('esdb-stream', 'delete', stream).stderr
+        if any('projection total cannot go on' not in line for line in said.splitlines()):
             raise Fault('deleting a stream is not silent')
         self.model.deleted[stream] = len(self.model.events[stream])
         is_noticed = self.random.random() < 0.5
         self.model.saved -= {(saver, stream) for saver in self.savers}
         self.model.lost -= {(saver, stream) for saver in self.savers}
         if is_noticed:
-            self.check_projection('', has_deleted=True)
+            self.check_projection(said)
         if self.random.random() < 0.5:
             self.model.saved, self.model.lost = saved, lost
             self.undelete(stream)
         else:
-            self.check_projection('', has_deleted=True)
+            self.check_projection(said)
 
     def undelete(self, stream=None):
         stream = stream or self.random.choice(STREAMS)
