@@ -86,7 +86,7 @@ outlive_events() {
     scavenge --keep 1 --archive=away a
     put b 1 1
     esdb-scavenge -q --erase b-1 --archive=away # this compacts the whole log
-    run -1 grep -r a-2 s/log
+    run -1 grep -rP 'a-2(?![0-9a-f]{3})' s/log # a random id may contain a-2
     refuses 'only copy of the projection total' esdb-scavenge --erase a-2
     run -4 esdb-scavenge --erase a-5 --keep-state
     esdb-scavenge -q --archive=away
