@@ -30,9 +30,8 @@ enum es_need_kind {
     /* These are given only for events that leave the log. */
     ES_NEED_FIRST_SNAPSHOT = 1 << 0,   /* the stream never had a snapshot */
     ES_NEED_ANOTHER_SNAPSHOT = 1 << 1, /* it has had snapshots, but none is left */
-    ES_NEED_NEWER_SNAPSHOT =
-        1 << 2,                /* the newest snapshot does not cover the events, or the aggregate's own does not */
-    ES_NEED_CONSUMER = 1 << 3, /* the subscription, parked event, link or projection that is furthest behind */
+    ES_NEED_NEWER_SNAPSHOT = 1 << 2,   /* the newest snapshot, or the aggregate's own, does not cover the events */
+    ES_NEED_CONSUMER = 1 << 3,         /* the subscription, parked event, link or projection that is furthest behind */
     /* These are saved states that the loss leaves unable to go on. */
     ES_NEED_SNAPSHOT = 1 << 4,       /* the snapshots of one kind of fold, or those of programs */
     ES_NEED_PROJECTION = 1 << 5,     /* it has not folded the events yet */
