@@ -39,7 +39,7 @@
 struct erasure {
     esdb *db;
     struct esdb_text source, reason;
-    struct es_guard *guard; /* NULL for unfinished erasures */
+    struct es_state_guard *guard; /* NULL for unfinished erasures */
     size_t count;
     bool were_unarchived; /* as in struct es_archive_erasure */
     bool is_own_current;  /* likewise, of the store's own folder */
@@ -240,7 +240,7 @@ static struct es_erasure_request request_of(const struct erasure *x) {
 
 static int ask_first(const struct erasure *x, struct esdb_error *err) {
     const struct es_erasure_request request = request_of(x);
-    return es_guard_has_work(x->guard) ? es_erasing_ask_of_ids(x->db, &request, x->guard, err) : 0;
+    return es_state_guard_has_work(x->guard) ? es_erasing_ask_of_ids(x->db, &request, x->guard, err) : 0;
 }
 
 static int note_intended(struct erasure *x, struct esdb_error *err) {
@@ -344,7 +344,7 @@ int es_erasure_result_once_begun(int rc, struct esdb_error *err) {
 int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, struct esdb_text source,
                  struct esdb_text reason, const struct esdb_consent *consent, uint64_t *counts,
                  bool *are_archives_current, struct esdb_error *err) {
-    struct es_guard guard;
+    struct es_state_guard guard;
     struct erasure x = {
         .db = db, .source = source, .reason = reason, .guard = &guard, .count = id_count, .logged = counts};
     struct esdb_error elsewhere = {0};
@@ -361,7 +361,7 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
     int announcement = es_announce_erasure(db);
     const int gathered = es_archives_gather(db, &elsewhere);
     x.is_gathered = gathered == 0;
-    rc = es_guard_open(&guard, db, consent, err);
+    rc = es_state_guard_open(&guard, db, consent, err);
     if (rc == 0)
         rc = es_archives_reach(db, &opened, err);
     if (rc == 0)
@@ -374,7 +374,7 @@ int es_ids_erase(esdb *db, const struct esdb_text *event_ids, size_t id_count, s
         has_begun = x.is_log_pending || found_any(&x);
     }
     *are_archives_current = rc == 0 && x.is_own_current;
-    es_guard_close(&guard);
+    es_state_guard_close(&guard);
     release(&x);
     esdb_archive_close(opened);
     es_close(&announcement);

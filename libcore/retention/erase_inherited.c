@@ -52,14 +52,14 @@ int es_hashed_ids_erase(esdb *db, const struct es_buffer *ids, uint64_t *count, 
 static int do_run(esdb *db, struct es_erasure_records *run, struct esdb_text choice, es_erasure_run_fn *fn,
                   void *context, struct esdb_error *err) {
     struct es_buffer ids = {0};
-    struct es_guard guard;
-    int rc = es_guard_open(&guard, db, NULL, err);
-    es_guard_recall(&guard, choice);
+    struct es_state_guard guard;
+    int rc = es_state_guard_open(&guard, db, NULL, err);
+    es_state_guard_recall(&guard, choice);
     if (rc == 0)
         rc = es_erasure_records_ids(run, &ids, err);
     if (rc == 0 && ids.len > 0)
         rc = fn(context, run, &ids, err);
-    es_guard_close(&guard);
+    es_state_guard_close(&guard);
     es_buffer_release(&ids);
     return rc;
 }

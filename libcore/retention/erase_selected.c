@@ -329,8 +329,8 @@ int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, stru
 /* ---- asking first ---- */
 
 /* What only repeats an unfinished erasure was decided when that began. */
-static int ask(const struct es_erasing *x, esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
-               struct esdb_error *err) {
+static int ask(const struct es_erasing *x, esdb *db, const struct es_erasure_request *request,
+               struct es_state_guard *guard, struct esdb_error *err) {
     const struct es_erasure_record *repeated = NULL;
     struct es_erasure_records records;
     bool is_new = false;
@@ -340,14 +340,14 @@ static int ask(const struct es_erasing *x, esdb *db, const struct es_erasure_req
         const struct es_erasure_record *r = es_erasure_find_recorded(db, &records, request, e);
         if (r)
             repeated = r;
-        else if (es_guard_has_work(guard))
-            es_guard_ask(guard, e->stream_id, &(struct es_erased_event){e->version, e->epoch_us, 0});
+        else if (es_state_guard_has_work(guard))
+            es_state_guard_ask(guard, e->stream_id, &(struct es_erased_event){e->version, e->epoch_us, 0});
         is_new |= !r;
     }
     if (repeated && !is_new)
-        es_guard_recall(guard, repeated->choice);
+        es_state_guard_recall(guard, repeated->choice);
     es_erasure_records_release(&records);
-    return es_guard_check(guard, err);
+    return es_state_guard_check(guard, err);
 }
 
 static bool has_streams(esdb *db, const char *prefix) {
@@ -381,7 +381,7 @@ static void find_archived_ids(struct search *s, const struct es_erasure_request 
 }
 
 /* What cannot be searched here cannot be erased either, and the erasure reports that. */
-int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
+int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_state_guard *guard,
                           struct esdb_error *err) {
     struct es_erasing x = {0};
     struct search s = {.x = &x, .db = db, .take = take_with_own_id};
@@ -424,13 +424,13 @@ static int warn_of_needs(const struct es_erasing *x, esdb *db, struct esdb_error
 
 int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
                        const struct esdb_consent *consent, struct esdb_error *err) {
-    struct es_guard guard;
-    int rc = es_guard_open(&guard, db, consent, err);
+    struct es_state_guard guard;
+    int rc = es_state_guard_open(&guard, db, consent, err);
     if (rc == 0)
         rc = ask(x, db, &(struct es_erasure_request){.selection = q, .source = source}, &guard, err);
     if (rc == 0)
         rc = warn_of_needs(x, db, err);
-    es_guard_close(&guard);
+    es_state_guard_close(&guard);
     return rc;
 }
 
@@ -490,16 +490,16 @@ static int apply(struct es_erasing *x, esdb *db, const struct es_erasure_request
 int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text reason,
                      const struct esdb_consent *consent, struct esdb_error *err) {
     struct es_erasure_request request = {.selection = q, .reason = reason};
-    struct es_guard guard;
+    struct es_state_guard guard;
     if (!fmt_utf8_valid(reason.at, reason.len, NULL))
         return es_fail(err, ESDB_EINVALID, "the reason is not valid UTF-8");
-    int rc = es_guard_open(&guard, db, consent, err);
+    int rc = es_state_guard_open(&guard, db, consent, err);
     if (rc == 0)
         rc = ask(x, db, &request, &guard, err);
     request.choice = es_buffer_text(&guard.choice);
     if (rc == 0)
         rc = apply(x, db, &request, err);
-    es_guard_close(&guard);
+    es_state_guard_close(&guard);
     return rc;
 }
 

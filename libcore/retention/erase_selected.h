@@ -35,8 +35,8 @@ int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_q
 
 /* Before an erasure by ids, whose archives are in db->archives: asks the guard about its events, and checks it. */
 struct es_erasure_request;
-struct es_guard;
-int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_guard *guard,
+struct es_state_guard;
+int es_erasing_ask_of_ids(esdb *db, const struct es_erasure_request *request, struct es_state_guard *guard,
                           struct esdb_error *err);
 
 /* Erases them, from the locations that are open for writing too. The caller reports the others: esdb_archive_places().

@@ -70,11 +70,11 @@ const char *es_name_list_end(struct es_name_list *l) {
 
 /* ---- asking ---- */
 
-static bool has_names(const struct es_guard *g) {
+static bool has_names(const struct es_state_guard *g) {
     return fmt_text_begins(es_buffer_text(&g->choice), "[");
 }
 
-static bool is_chosen(const struct es_guard *g, struct es_saved_state state) {
+static bool is_chosen(const struct es_state_guard *g, struct es_saved_state state) {
     struct fmt_json_walk w;
     struct esdb_text name;
     if (!has_names(g))
@@ -86,13 +86,13 @@ static bool is_chosen(const struct es_guard *g, struct es_saved_state state) {
 }
 
 struct question {
-    struct es_guard *guard;
+    struct es_state_guard *guard;
     struct esdb_text deleted; /* the stream whose own snapshots go with it, or "" */
 };
 
 static void note_at_risk(void *context, const struct es_need *need) {
     const struct question *q = context;
-    struct es_guard *g = q->guard;
+    struct es_state_guard *g = q->guard;
     struct state_at_risk added = {.state = es_need_state(need), .lacks_only_archives = need->lacks_only_archives};
     if (q->deleted.len > 0 && fmt_text_equal(added.state.stream, q->deleted))
         return;
@@ -107,7 +107,7 @@ static void note_at_risk(void *context, const struct es_need *need) {
         es_fail(&g->doubt, -ENOMEM, "saved states");
 }
 
-void es_guard_ask(struct es_guard *g, struct esdb_text stream, const struct es_erased_event *event) {
+void es_state_guard_ask(struct es_state_guard *g, struct esdb_text stream, const struct es_erased_event *event) {
     struct question q = {g, event ? FMT_TEXT("") : stream};
     struct es_loss loss = {ES_LOSS_ERASURE, stream, 0, UINT64_MAX, 0};
     struct esdb_error why = {0};
@@ -134,7 +134,7 @@ static bool has_snapshots_called(esdb *db, struct esdb_text stream, struct esdb_
 }
 
 /* A script may name a state that this erasure does not put at risk. */
-static bool is_known(const struct es_guard *g, struct esdb_text json) {
+static bool is_known(const struct es_state_guard *g, struct esdb_text json) {
     for (ES_EACH(state_at_risk, s, g->at_risk))
         if (is_called(s->state, json))
             return true;
@@ -151,7 +151,7 @@ static bool is_known(const struct es_guard *g, struct esdb_text json) {
 }
 
 /* A slip in a name must not give up the state that was to be kept. */
-static int check_names(const struct es_guard *g, const char *lost, struct esdb_error *err) {
+static int check_names(const struct es_state_guard *g, const char *lost, struct esdb_error *err) {
     struct fmt_json_walk w;
     struct esdb_text name;
     if (!has_names(g))
@@ -179,7 +179,7 @@ static int refuse(const char *lost, size_t count, size_t unreached, struct esdb_
         unreached < count ? "would" : "may", lost, cause);
 }
 
-int es_guard_check(struct es_guard *g, struct esdb_error *err) {
+int es_state_guard_check(struct es_state_guard *g, struct esdb_error *err) {
     struct es_name_list lost = {0};
     size_t count = 0, unreached = 0;
     int rc = 0;
@@ -216,12 +216,12 @@ static int list_state(esdb *db, struct es_saved_state state, struct es_kept_copi
 /* All records of a stream list the same states. Otherwise a later event could discard a snapshot that an earlier one keeps. */
 static int list_chosen(void *context, struct esdb_text stream, const struct es_erased_event *event,
                        struct es_buffer *out, struct esdb_error *err) {
-    struct es_guard *g = context;
+    struct es_state_guard *g = context;
     struct es_kept_copies copies;
     int rc = 0;
     if (g->choice.len == 0)
         return 0;
-    es_guard_ask(g, stream, event);
+    es_state_guard_ask(g, stream, event);
     if (es_is_shortage(g->doubt.code))
         return es_pass_on(err, g->doubt.code, &g->doubt);
     for (ES_EACH(state_at_risk, s, g->at_risk)) {
@@ -304,11 +304,12 @@ static void put_choice(const struct esdb_consent *consent, struct es_buffer *out
     }
 }
 
-int es_guard_open(struct es_guard *g, esdb *db, const struct esdb_consent *consent, struct esdb_error *err) {
+int es_state_guard_open(struct es_state_guard *g, esdb *db, const struct esdb_consent *consent,
+                        struct esdb_error *err) {
     assert(!db->keeper);
-    *g = (struct es_guard){.needs = {.db = db, .asks_first = true},
-                           .may_give_up = consent && consent->without_snapshot,
-                           .keeper = {list_chosen, g}};
+    *g = (struct es_state_guard){.needs = {.db = db, .asks_first = true},
+                                 .may_give_up = consent && consent->without_snapshot,
+                                 .keeper = {list_chosen, g}};
     db->keeper = &g->keeper;
     if (consent)
         put_choice(consent, &g->choice);
@@ -317,12 +318,12 @@ int es_guard_open(struct es_guard *g, esdb *db, const struct esdb_consent *conse
     return g->choice.len > 0 && db->flags & ESDB_APPEND ? check_nodes(db, err) : 0;
 }
 
-void es_guard_recall(struct es_guard *g, struct esdb_text choice) {
+void es_state_guard_recall(struct es_state_guard *g, struct esdb_text choice) {
     if (g->choice.len == 0 && choice.len > 0 && es_buffer_add_text(&g->choice, choice) < 0)
         es_fail(&g->doubt, -ENOMEM, "the states to keep");
 }
 
-void es_guard_close(struct es_guard *g) {
+void es_state_guard_close(struct es_state_guard *g) {
     g->needs.db->keeper = NULL;
     es_needs_release(&g->needs);
     es_buffer_release(&g->choice);

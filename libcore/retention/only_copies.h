@@ -8,7 +8,7 @@
 #include "libcore/retention/needs.h"
 #include "libcore/stream/keeper.h"
 
-struct es_guard {
+struct es_state_guard {
     struct es_needs needs;
     bool may_give_up;
     struct es_buffer choice;  /* the states to keep, as JSON: true for all, or a list of names; empty: none */
@@ -20,22 +20,22 @@ struct es_guard {
 };
 
 /* `consent` may be NULL. The caller closes *g in any case, and must not move it. ESDB_EUSAGE: a node could not keep states. */
-int es_guard_open(struct es_guard *g, esdb *db, const struct esdb_consent *consent, struct esdb_error *err);
-void es_guard_close(struct es_guard *g);
+int es_state_guard_open(struct es_state_guard *g, esdb *db, const struct esdb_consent *consent, struct esdb_error *err);
+void es_state_guard_close(struct es_state_guard *g);
 
 /* Takes the choice of a recorded erasure, unless the user has made one. */
-void es_guard_recall(struct es_guard *g, struct esdb_text choice);
+void es_state_guard_recall(struct es_state_guard *g, struct esdb_text choice);
 
 /* Returns whether the guard needs to be asked at all. */
-static inline bool es_guard_has_work(const struct es_guard *g) {
+static inline bool es_state_guard_has_work(const struct es_state_guard *g) {
     return !g->may_give_up || g->choice.len > 0;
 }
 
 /* Notes the states that cannot be computed again without an event. event == NULL: without the whole stream. */
-void es_guard_ask(struct es_guard *g, struct esdb_text stream, const struct es_erased_event *event);
+void es_state_guard_ask(struct es_state_guard *g, struct esdb_text stream, const struct es_erased_event *event);
 
 /* ESDB_ENEEDED: one of those is neither kept nor given up. ESDB_EUSAGE: one would be given up, and a name seems misspelt. */
-int es_guard_check(struct es_guard *g, struct esdb_error *err);
+int es_state_guard_check(struct es_state_guard *g, struct esdb_error *err);
 
 /* Makes the records that the handle writes keep the same states as `record`, until db->keeper is cleared. Both are borrowed. */
 struct es_recorded_keeper {

@@ -58,16 +58,16 @@ int es_stream_close_and_warn(esdb *db, struct esdb_text stream_id, int64_t expec
 
 static int close_stream(esdb *db, struct esdb_text stream_id, int64_t expected, struct esdb_text reason,
                         const struct esdb_consent *consent, struct esdb_receipt *out, struct esdb_error *err) {
-    struct es_guard guard;
+    struct es_state_guard guard;
     uint64_t last;
-    int rc = es_guard_open(&guard, db, consent, err);
-    if (rc == 0 && es_guard_has_work(&guard) && (rc = find_last(db, stream_id, expected, &last, err)) == 0) {
-        es_guard_ask(&guard, stream_id, NULL);
-        rc = es_guard_check(&guard, err);
+    int rc = es_state_guard_open(&guard, db, consent, err);
+    if (rc == 0 && es_state_guard_has_work(&guard) && (rc = find_last(db, stream_id, expected, &last, err)) == 0) {
+        es_state_guard_ask(&guard, stream_id, NULL);
+        rc = es_state_guard_check(&guard, err);
     }
     if (rc >= 0)
         rc = es_stream_close_and_warn(db, stream_id, expected, reason, out, err);
-    es_guard_close(&guard);
+    es_state_guard_close(&guard);
     return rc;
 }
 
