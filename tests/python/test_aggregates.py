@@ -177,7 +177,7 @@ def test_upcasting(store):
     tool(store, "esdb-schema register -q T --version 3 --step-jq '1=.data *= 10' --step-jq '2=.data += 1'")
     save(store, aggregate)
     assert state(store.load_aggregate('a', upcast=True)) == [1, 11, 21, 31, 41]
-    tool(store, 'esdb-scavenge -q --keep 1 a')
+    tool(store, 'esdb-scavenge -q --no-require-snapshot --keep 1 a')
     assert raises(Incomplete, store.load_aggregate, 'a', upcast=True).match('was made with other schemas')
 
 
