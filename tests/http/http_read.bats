@@ -241,7 +241,7 @@ same_as() {
     same_as /snapshots/order-1/list esdb-snapshot list order-1
     expect 200 POST '/snapshots/order-1/prune?keep=1'
     expect 200 DELETE /snapshots/order-1
-    assert_json .deleted 1
+    assert_json .deleted 2 # the pruning has spared the snapshot of each kind
     for command in effects cause chain ancestors correlated actor topo roots leaves graph dot tree; do
         same_as "/traces/$command/b" esdb-trace $command b
     done
