@@ -5,43 +5,75 @@
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/copy_source.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/subscription/parked.h"
 #include "libcore/subscription/subscription.h"
 
 struct search {
+    const esdb_subscription *sub;
     struct es_sub_checkpoints checkpoints;
-    uint64_t created_us;            /* older records are those of an earlier subscription of that name */
     struct esdb_parked_entry first; /* position UINT64_MAX: none */
+    struct esdb_error *err;
 };
+
+/* ESDB_END: the event was deleted, truncated or parked since it failed. */
+static int check_waiting(const struct search *search, struct esdb_text stream, uint64_t position) {
+    const unsigned with = fmt_is_system(stream) ? ESDB_WITH_SYSTEM : ESDB_WITH_ERASURES; /* it may be a notice */
+    struct esdb_query q = es_stream_query(&stream, with | ES_OMITS_SILENTLY);
+    struct esdb_parked_entry parked;
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    int rc = es_parked_find(search->sub->db, es_sub_name(search->sub), position, &parked, search->err);
+    if (rc != ESDB_END)
+        return rc == 0 ? ESDB_END : rc;
+    q.from_position = q.to_position = position;
+    if ((rc = esdb_cursor_resume(search->sub->db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, search->err)) != 0)
+        return rc;
+    rc = esdb_cursor_next(cursor, &e, search->err);
+    esdb_cursor_close(cursor);
+    return rc;
+}
 
 static int note_record(void *context, const struct esdb_event *e) {
     struct search *search = context;
     struct es_copy_source source;
     uint64_t position;
-    if (e->binary || e->epoch_us < search->created_us || !es_json_number(e->data, "position", &position) ||
+    const bool is_of_earlier_subscription = e->epoch_us < search->sub->record.created_us;
+    if (e->binary || is_of_earlier_subscription || !es_json_number(e->data, "position", &position) ||
         !es_copy_source_read(e->data, &source))
         return 0;
-    if (position <= search->first.position &&
-        position >= es_sub_checkpoint_of(&search->checkpoints, es_copy_source_stream(&source)))
+
+    const struct esdb_text stream = es_copy_source_stream(&source);
+    if (position > search->first.position || position < es_sub_checkpoint_of(&search->checkpoints, stream))
+        return 0;
+
+    const int rc = position == search->first.position ? 0 : check_waiting(search, stream, position);
+    if (rc == 0)
         search->first = (struct esdb_parked_entry){.position = position, .version = e->version};
-    return 0;
+    return rc < 0 ? rc : 0;
 }
 
-int es_failing_find(const esdb_subscription *s, struct es_failing *out, struct esdb_error *err) {
+static int find_first(struct search *search, struct es_failing *out) {
+    const esdb_subscription *s = search->sub;
     char room[FMT_NAME_ROOM];
     const struct esdb_text stream = fmt_name_join(room, FMT_PARKED_PREFIX, es_sub_name(s));
-    struct search search = {.created_us = s->record.created_us, .first.position = UINT64_MAX};
     struct esdb_query q = es_stream_query(&stream, ESDB_WITH_SYSTEM);
     q.types = &FMT_TEXT(ES_FAILING_TYPE);
     q.type_count = 1;
     q.from_version = s->state.parked_before_seek;
+    search->first.position = UINT64_MAX;
     *out = (struct es_failing){0};
-    int rc = es_sub_load_checkpoints(s, &search.checkpoints, err);
+    int rc = es_sub_load_checkpoints(s, &search->checkpoints, search->err);
     if (rc == 0)
-        rc = es_each_event(s->db, &q, note_record, &search, err);
-    if (rc == 0 && search.first.position != UINT64_MAX)
-        rc = esdb_parked_get(s->db, es_sub_name(s), &search.first, &out->event, &out->texts, err);
+        rc = es_each_event(s->db, &q, note_record, search, search->err);
+    if (rc == 0 && search->first.position != UINT64_MAX)
+        rc = esdb_parked_get(s->db, es_sub_name(s), &search->first, &out->event, &out->texts, search->err);
     return rc < 0 ? rc : 0;
+}
+
+int es_failing_find(const esdb_subscription *s, struct es_failing *out, struct esdb_error *err) {
+    return find_first(&(struct search){.sub = s, .err = err}, out);
 }
 
 void es_failing_add_command(struct es_buffer *out, const char *store, const esdb_subscription *s,

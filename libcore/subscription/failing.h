@@ -1,7 +1,8 @@
 /* failing.h: the event that holds a subscription up, because its handler keeps failing on it.
  *
  * Its holder describes it from time to time in "$parked:NAME", so that an erasure of the event also removes the reason, which may
- * quote it. Such a record counts until the checkpoint passes the event, or a seek moves the checkpoint. */
+ * quote it. Such a record counts until the checkpoint passes the event, the event is parked or hidden, or a seek moves the
+ * checkpoint. */
 #ifndef ES_SUBSCRIPTION_FAILING_H
 #define ES_SUBSCRIPTION_FAILING_H
 

@@ -137,3 +137,17 @@ has_no_lag() { [ "$(esdb-sub lag n | jq .lag)" = 0 ]; }
     assert_equal "$(failing)" null
     run -1 grep -rqa a-secret "$ESDB_STORE"
 }
+
+@test "an event that was deleted or truncated is no longer shown as failing" {
+    events 1 t | esdb-append -q
+    for removal in 'delete s' 'truncate s --before 2 --ignore-subscriptions'; do
+        run -123 once t
+        is_failing
+        # shellcheck disable=SC2086
+        esdb-stream $removal
+        assert_equal "$(failing)" null
+        run esdb-doctor
+        refute_output --partial 'held up'
+        [ "$removal" != 'delete s' ] || esdb-stream undelete s
+    done
+}
