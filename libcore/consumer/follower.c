@@ -63,6 +63,7 @@ struct es_follower *es_follower_open(esdb *db, const struct es_follower_options 
     }
     if (has_commands(f))
         f->t.max = es_command_in_flight(&o->command, o->has_queue_max ? o->queue.max : 0);
+    f->t.never_fails = !has_commands(f);
     note(f, es_pull_open(&f->t, has_commands(f) ? es_command_lanes(&o->command) : 0));
     return f;
 }

@@ -45,6 +45,22 @@ uint32_t es_in_flight_lane(const struct es_in_flight *f, struct esdb_text stream
     return f->lanes > 1 ? esdb_partition(stream_id, f->lanes) - 1 : 0;
 }
 
+void es_in_flight_close_gates(struct es_in_flight *f, uint32_t parts) {
+    static_assert(ESDB_GROUP_PARTS <= 64, "next_gates has a bit for each partition");
+    assert(parts > 0 && parts <= ESDB_GROUP_PARTS);
+    f->parts = parts;
+    f->next_gates = UINT64_MAX;
+}
+
+static void join_partition(struct es_in_flight *f, struct es_delivery *d) {
+    d->part = f->parts > 1 ? esdb_partition(d->stream_id, f->parts) - 1 : 0;
+    if (d->parked || !(f->next_gates >> d->part & 1))
+        return;
+    f->next_gates &= ~(UINT64_C(1) << d->part);
+    if (!f->gate[d->part])
+        f->gate[d->part] = d;
+}
+
 static struct esdb_text keep(char **at, struct esdb_text text) {
     struct esdb_text kept = {*at, text.len};
 
@@ -74,6 +90,7 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
     d->stream_id = keep(&at, e->stream_id);
     d->event_type = keep(&at, e->event_type);
     d->event_id = keep(&at, e->event_id);
+    join_partition(f, d);
     *(f->newest ? &f->newest->newer : &f->oldest) = d;
     f->newest = d;
     f->count++;
@@ -89,6 +106,8 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
     if (f->unselected == d)
         f->unselected = NULL;
+    if (f->gate[d->part] == d)
+        f->gate[d->part] = NULL;
     assert(d->client ? f->lane[d->lane].taken > 0 : f->waiting > 0);
     if (d->client)
         f->lane[d->lane].taken--;
@@ -145,6 +164,10 @@ static bool fits(const struct es_delivery *d, const struct es_delivery *with) {
     return !with || (d->batch == with->batch && !d->alone && !with->alone);
 }
 
+static bool is_behind_gate(const struct es_in_flight *f, const struct es_delivery *d) {
+    return f->gate[d->part] && f->gate[d->part]->sequence < d->sequence;
+}
+
 static bool lane_allows(const struct es_lane *lane, const struct es_delivery *d, uint64_t client) {
     return (lane->taken == 0 || lane->client == client) && (lane->redos == 0 || d->position < lane->first_redo);
 }
@@ -160,7 +183,8 @@ struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, c
 
         if (d->client || d == f->unselected || (f->lanes && lane->blocked == f->looks))
             continue;
-        if (d->not_before_ms <= now_ms && fits(d, with) && (!f->lanes || lane_allows(lane, d, client)))
+        if (d->not_before_ms <= now_ms && fits(d, with) && !is_behind_gate(f, d) &&
+            (!f->lanes || lane_allows(lane, d, client)))
             return d;
         if (d->not_before_ms > now_ms && d->not_before_ms < f->due_ms)
             f->due_ms = d->not_before_ms;

@@ -25,6 +25,7 @@ struct es_delivery {
     uint64_t not_before_ms; /* earliest time of the next attempt */
     uint64_t position, version, epoch_us;
     uint32_t lane, attempts;
+    uint32_t part;     /* of `parts` */
     uint64_t batch;    /* events with the same number failed as a batch and are retried as one; 0: none */
     bool alone;        /* its batch used up all retries: further attempts are on its own */
     bool parked;       /* a parked event that is delivered again; the checkpoint may pass it */
@@ -48,14 +49,20 @@ struct es_in_flight {
     uint64_t due_ms;   /* when the first delayed event is due; UINT64_MAX: none */
     uint64_t lease_ms; /* no lease expires before this */
     uint64_t looks;
-    struct es_lane *lane; /* owned */
-    uint32_t lanes;       /* 1: all events in order; 0: in any order */
+    struct es_lane *lane;                             /* owned */
+    uint32_t lanes;                                   /* 1: all events in order; 0: in any order */
+    uint32_t parts;                                   /* see es_in_flight_close_gates() */
+    uint64_t next_gates;                              /* a bit for each partition whose next event becomes its gate */
+    const struct es_delivery *gate[ESDB_GROUP_PARTS]; /* the later events of the partition wait for it; or NULL */
 };
 
 int es_in_flight_init(struct es_in_flight *f, uint32_t lanes); /* 0 or -ENOMEM */
 void es_in_flight_release(struct es_in_flight *f);
 
 uint32_t es_in_flight_lane(const struct es_in_flight *f, struct esdb_text stream_id);
+
+/* In each of so many partitions, the next event that is added and not parked must be settled before any later one is given out. */
+void es_in_flight_close_gates(struct es_in_flight *f, uint32_t parts);
 
 /* Call before reading an event: es_in_flight_add() cannot fail then. 0 or -ENOMEM. */
 int es_in_flight_reserve(struct es_in_flight *f);

@@ -10,7 +10,9 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/tiny_sizes.h"
 #include "libcore/query/cursor.h"
+#include "libcore/subscription/failing.h"
 #include "libcore/subscription/parked.h"
+#include "libcore/subscription/subscription.h"
 
 /* So many events in flight may wait because other clients hold events of their streams. */
 #define AHEAD_MAX ES_SIZE(1000, ES_TINY_IN_FLIGHT, 2)
@@ -33,16 +35,31 @@ static uint32_t count_retries(const struct esdb_consumer *t) {
     return t->c.o->retries == ESDB_RETRIES_NOT_GIVEN ? USUAL_RETRIES : t->c.o->retries;
 }
 
-/* A failed event is parked only if the user has said so, or if it is on the list of parked events already. */
-static bool may_park(const struct esdb_consumer *t, const struct es_delivery *d) {
-    return t->c.o->retries != ESDB_RETRIES_NOT_GIVEN || t->c.parking.origin == ES_PARKING_GIVEN || keeps_order(t) ||
-           d->parked || es_replay_is_delivering(&t->c.replay, d->position);
+static bool limits_retries(const struct esdb_consumer *t) {
+    return t->c.o->retries != ESDB_RETRIES_NOT_GIVEN || t->c.parking.origin == ES_PARKING_GIVEN || keeps_order(t);
 }
 
-/* Takes note of the events that other holders have parked. */
-static int take_over_parked(struct esdb_consumer *t) {
+/* A failed event is parked only if the user has said so, or if it is on the list of parked events already. */
+static bool may_park(const struct esdb_consumer *t, const struct es_delivery *d) {
+    return limits_retries(t) || d->parked || es_replay_is_delivering(&t->c.replay, d->position);
+}
+
+bool es_pull_is_held_up(const struct esdb_consumer *t) {
+    struct es_failing_place place;
+
+    return !limits_retries(t) &&
+           es_failing_locate(t->c.db, es_consumer_name(&t->c), (struct es_failing_range){0}, &place, NULL) != ESDB_END;
+}
+
+/* Takes note of the events that other holders have parked, or have failed on.
+ *
+ * A partition cannot record answers beyond its checkpoint, so each run would repeat the events that overtake a failing one. Only
+ * the first failing event of a process is on record, so every partition is treated as if it began with one. */
+static int take_over(struct esdb_consumer *t) {
     if (!t->c.sub)
         return 0;
+    if (t->c.sub->record.parts > 0 && !t->never_fails && es_pull_is_held_up(t))
+        es_in_flight_close_gates(&t->flight, t->c.shared ? ESDB_GROUP_PARTS : 1);
     return holds_streams(t) ? es_held_load(&t->held, &t->c) : es_consumer_check_overtaking(&t->c, &t->has_stopped);
 }
 
@@ -57,7 +74,7 @@ int es_pull_open(struct esdb_consumer *t, uint32_t lanes) {
     es_erasure_watch_init(&t->erasures, t->c.db, end);
     if (rc == 0 && !t->c.cursor)
         rc = es_consumer_open(&t->c);
-    return rc == 0 && t->c.cursor ? take_over_parked(t) : rc;
+    return rc == 0 && t->c.cursor ? take_over(t) : rc;
 }
 
 void es_pull_close(struct esdb_consumer *t) {
@@ -316,7 +333,7 @@ int es_pull_maintain(struct esdb_consumer *t, int *timeout_ms) {
     if (es_consumer_again(&t->c)) {
         t->at_end = false;
         t->look = true;
-        if ((rc = take_over_parked(t)) != 0)
+        if ((rc = take_over(t)) != 0)
             return rc;
     }
     es_wait_until(timeout_ms, now, t->flight.lease_ms);

@@ -22,8 +22,9 @@ struct esdb_consumer {
     struct es_consumer c; /* the caller sets the members that consumer.h names */
     uint64_t max;         /* limit of events in flight */
     uint64_t backoff_max_ms;
-    bool is_verbose; /* report each failed attempt */
-    bool reads_past; /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
+    bool is_verbose;  /* report each failed attempt */
+    bool never_fails; /* its clients handle or refuse each event, so none is retried */
+    bool reads_past;  /* streams that have to wait; needs ES_LANES, and neither a group nor a queue */
 
     struct es_in_flight flight;
     struct es_backlog backlog;
@@ -55,6 +56,9 @@ void es_pull_close(struct esdb_consumer *t); /* does not save the checkpoint */
 
 /* For c.hooks.keep_lease: renews the lease of a replicated store from es_pull_maintain(). */
 int es_pull_keep_lease(void *consumer, const esdb_subscription *held, struct esdb_error *err);
+
+/* True if retries are not limited, and an event of the subscription is on record as failing, or that cannot be told. */
+bool es_pull_is_held_up(const struct esdb_consumer *t);
 
 /* Returns the number of events in flight that wait for a client, or can be parked at once. */
 uint64_t es_pull_waiting(const struct esdb_consumer *t);

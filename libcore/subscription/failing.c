@@ -1,7 +1,10 @@
 /* failing.c: see failing.h. */
 #include "libcore/subscription/failing.h"
 
+#include <stdlib.h>
+
 #include "format/system_streams.h"
+#include "format/text/compare.h"
 #include "libcore/base/number.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/copy_source.h"
@@ -12,6 +15,7 @@
 
 struct search {
     const esdb_subscription *sub;
+    struct es_failing_range range;
     struct es_sub_checkpoints checkpoints;
     struct esdb_parked_entry first; /* position UINT64_MAX: none */
     struct esdb_error *err;
@@ -47,6 +51,8 @@ static int note_record(void *context, const struct esdb_event *e) {
     const struct esdb_text stream = es_copy_source_stream(&source);
     if (position > search->first.position || position < es_sub_checkpoint_of(&search->checkpoints, stream))
         return 0;
+    if (position < search->range.from || (search->range.stream.at && !fmt_text_equal(stream, search->range.stream)))
+        return 0;
 
     const int rc = position == search->first.position ? 0 : check_waiting(search, stream, position);
     if (rc == 0)
@@ -74,6 +80,22 @@ static int find_first(struct search *search, struct es_failing *out) {
 
 int es_failing_find(const esdb_subscription *s, struct es_failing *out, struct esdb_error *err) {
     return find_first(&(struct search){.sub = s, .err = err}, out);
+}
+
+int es_failing_locate(esdb *db, struct esdb_text name, struct es_failing_range range, struct es_failing_place *out,
+                      struct esdb_error *err) {
+    struct es_failing failing;
+    esdb_subscription *s;
+    int rc = esdb_subscription_open(db, name, 0, &s, err);
+    if (rc != 0)
+        return rc;
+    rc = find_first(&(struct search){.sub = s, .range = range, .err = err}, &failing);
+    esdb_subscription_close(s);
+    if (rc != 0 || !failing.texts)
+        return rc != 0 ? rc : ESDB_END;
+    *out = (struct es_failing_place){failing.event.position, failing.event.version};
+    free(failing.texts);
+    return 0;
 }
 
 void es_failing_add_command(struct es_buffer *out, const char *store, const esdb_subscription *s,

@@ -17,6 +17,20 @@ struct es_failing {
 /* Finds the first failing event. `s` is the handle of the whole. */
 int es_failing_find(const esdb_subscription *s, struct es_failing *out, struct esdb_error *err);
 
+/* All zero: all events. */
+struct es_failing_range {
+    struct esdb_text stream; /* at == NULL: any */
+    uint64_t from;           /* a position */
+};
+
+struct es_failing_place {
+    uint64_t position, version;
+};
+
+/* Finds the first failing event of a range, in any partition of the subscription. ESDB_END: there is none. */
+int es_failing_locate(esdb *db, struct esdb_text name, struct es_failing_range range, struct es_failing_place *out,
+                      struct esdb_error *err);
+
 /* Adds the command line that parks this event and no other. It needs the subscription, so the consumer must be stopped first. */
 void es_failing_add_command(struct es_buffer *out, const char *store, const esdb_subscription *s,
                             const struct esdb_parked *event);

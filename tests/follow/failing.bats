@@ -24,6 +24,14 @@ failing() { esdb-sub info n | jq -c ".failing$1"; }
 is_failing() { [ "$(failing .version)" != null ]; }
 has_no_lag() { [ "$(esdb-sub lag n | jq .lag)" = 0 ]; }
 
+# Prints the name of another stream in the same partition of a group.
+neighbour_of() {
+    local n=0 partition
+    partition=$(esdb-stream partition "$1" 64)
+    until [ "$(esdb-stream partition "good-$n" 64)" = "$partition" ]; do n=$((n + 1)); done
+    echo "good-$n"
+}
+
 # bats test_tags=quick
 @test "--once gives up after five retries, and the next run begins with that event" {
     run_split once
@@ -149,5 +157,24 @@ has_no_lag() { [ "$(esdb-sub lag n | jq .lag)" = 0 ]; }
         run esdb-doctor
         refute_output --partial 'held up'
         [ "$removal" != 'delete s' ] || esdb-stream undelete s
+    done
+}
+
+@test "in a partition or a group, later runs do not repeat the events that have overtaken failing ones" {
+    # Two streams fail, in two partitions of a group. Each has another stream of its partition behind it.
+    for bad in bad-a bad-b; do
+        events 1 "$bad"
+        events 2 "$(neighbour_of "$bad")"
+    done | esdb-append -q
+    for sharing in --partition=1/1 --group; do
+        for _ in 1 2; do
+            : >handled
+            run -123 unless_it_hangs esdb-tail --name n 'bad-*' 'good-*' "$sharing" --workers 4 --once --backoff 5ms --exec -- \
+                sh -c 'case $ESDB_STREAM_ID in bad-*) exit 1 ;; esac; echo $ESDB_POSITION >>handled' 3>&-
+        done
+        assert_equal "$(xargs <handled)" ''
+        unless_it_hangs esdb-tail --name n "$sharing" --workers 4 --once --exec -- true 3>&-
+        has_no_lag
+        esdb-sub remove n
     done
 }
