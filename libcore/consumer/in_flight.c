@@ -16,6 +16,7 @@ struct es_lane {
     uint64_t blocked;    /* the search in which one of its events had to wait, so that later ones wait too */
     uint64_t first_redo; /* if redos > 0: events from this position on wait for those, which they would overtake */
     uint32_t taken, redos;
+    bool is_held; /* a client has an event with `holds_lane` */
 };
 
 int es_in_flight_init(struct es_in_flight *f, uint32_t lanes) {
@@ -113,6 +114,8 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
         f->lane[d->lane].taken--;
     else
         f->waiting--;
+    if (d->client && d->holds_lane)
+        f->lane[d->lane].is_held = false;
     if (d->client && d->is_suspect)
         f->suspects--;
     if (f->first_waiting == d)
@@ -168,8 +171,12 @@ static bool is_behind_gate(const struct es_in_flight *f, const struct es_deliver
     return f->gate[d->part] && f->gate[d->part]->sequence < d->sequence;
 }
 
+static bool lane_serves(const struct es_lane *lane, uint64_t client) {
+    return lane->taken == 0 || (lane->client == client && !lane->is_held);
+}
+
 static bool lane_allows(const struct es_lane *lane, const struct es_delivery *d, uint64_t client) {
-    return (lane->taken == 0 || lane->client == client) && (lane->redos == 0 || d->position < lane->first_redo);
+    return lane_serves(lane, client) && (lane->redos == 0 || d->position < lane->first_redo);
 }
 
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
@@ -196,7 +203,7 @@ struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, c
 bool es_in_flight_is_open(const struct es_in_flight *f, uint32_t lane, uint64_t client) {
     const struct es_lane *l = &f->lane[lane];
 
-    return l->blocked != f->looks && (l->taken == 0 || l->client == client);
+    return l->blocked != f->looks && lane_serves(l, client);
 }
 
 bool es_in_flight_holds_suspect(const struct es_in_flight *f, uint64_t client) {
@@ -220,6 +227,7 @@ void es_in_flight_give(struct es_in_flight *f, struct es_delivery *d, uint64_t c
     d->attempts++;
     f->suspects += d->is_suspect;
     f->lane[d->lane].taken++;
+    f->lane[d->lane].is_held |= d->holds_lane;
     f->waiting--;
     es_in_flight_lease(f, d, lease_ms);
 }
@@ -229,6 +237,8 @@ void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t
     f->lane[d->lane].taken--;
     f->waiting++;
     f->suspects -= d->is_suspect;
+    if (d->holds_lane)
+        f->lane[d->lane].is_held = false;
     d->client = 0;
     f->lane[d->lane].redos -= d->redo;
     d->redo = false;

@@ -31,6 +31,7 @@ struct es_delivery {
     bool parked;       /* a parked event that is delivered again; the checkpoint may pass it */
     uint32_t expiries; /* of leases */
     bool is_suspect;   /* it may be what kills its clients: whoever holds it gets nothing more */
+    bool holds_lane;   /* it is retried without a limit: no later event of its lane is given out with it */
     bool redo;         /* an earlier event of its stream failed: ignore the answer, deliver it again */
     struct esdb_text stream_id, event_type, event_id; /* in `text` */
     char text[];

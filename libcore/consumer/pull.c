@@ -232,6 +232,7 @@ static int keep_failed(struct esdb_consumer *t, struct es_delivery *d, const str
         return rc;
     t->has_stopped |= keeps_failing && t->c.o->once;
     retry_later(t, d, why);
+    d->holds_lane = true; /* or the later events of its stream would be repeated with each attempt */
     return 0;
 }
 

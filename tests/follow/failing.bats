@@ -178,3 +178,9 @@ neighbour_of() {
         esdb-sub remove n
     done
 }
+
+@test "in a window, the later events of a stream do not follow an event that is retried" {
+    run -123 esdb-tail --name n s --once --backoff 1ms --exec-loop --window 8 -- sh -c 'while read -r line; do
+        case $line in *\"version\":1,*) echo fail ;; *\"version\":2,*) echo >>later; echo ok ;; *) echo ok ;; esac; done'
+    assert_equal "$(lines_of later)" 1
+}

@@ -162,12 +162,18 @@ class World:
         require(not self.unhandled(), f'the next run has left out {self.unhandled()}')
 
     def check_order(self) -> None:
-        """In a window, the replies behind a failed event do not count, so those events must come again after it."""
+        """In a window, the replies behind a failed event do not count, so those events must come again after it. But
+        they do not follow its retries, so an event is sent too early at most once for each consumer that was started."""
         handled = self.replies('ok')
+        runs = sum(line.startswith('esdb-tail ') for line in self.history)
+        with open(f'{self.work}/attempts') as file:
+            attempts = [line.split() for line in file]
         for stream in STREAMS:
             for earlier, later in pairwise(n for n, its_stream in enumerate(self.streams) if its_stream == stream):
                 at = handled.index(earlier)
                 require(later in handled[at:] and ('--window' in self.mode or later not in handled[:at]), f'{stream} is out of order: {handled}')
+                early = sum(attempt[:1] == [str(later)] for attempt in attempts[:attempts.index([str(earlier), 'ok'])])
+                require(early <= runs or '--batch' in self.mode, f'{later} was sent {early} times before {earlier} was handled')
 
     def play(self) -> None:
         for name, text in ('handler', HANDLER), ('attempts', ''):

@@ -94,7 +94,9 @@ takes() {
     expect 204 POST "$S/refuse?client=x&position=0&reason=later"
     expect 409 POST "$S/ack?client=x&position=1,2,3,4,5"
     assert_json .positions '[2,4]'
-    takes 'client=x&wait=60s' '0 2 4'
+    takes 'client=x&wait=60s' 0
+    expect 204 POST "$S/ack?client=x&position=0"
+    takes client=x '2 4'
 }
 
 @test "parked events are listed with their reason, and can be retried" {
