@@ -632,8 +632,12 @@ static int pass_held(struct esdb_consumer *t, struct es_delivery *d) {
 
 /* Settles a waiting event that is no longer visible. */
 static int pass_missing(struct esdb_consumer *t, struct es_delivery *d) {
+    const uint64_t missed_checked = t->c.missed_checked; /* changes if retention is reported as the cause */
     int rc = d->parked ? 0 : es_consumer_miss(&t->c, d->stream_id, d->version);
 
+    if (rc == 0 && !d->parked && d->attempts > 0 && t->c.missed_checked == missed_checked)
+        es_consumer_tell(&t->c, "position %llu has failed, and is not retried: the event no longer exists",
+                         (unsigned long long)d->position);
     if (es_replay_is_delivering(&t->c.replay, d->position)) /* the search for retries may have left it to the replay */
         es_retries_rewind(&t->c.retries);
     if (rc == 0)

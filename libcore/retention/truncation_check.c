@@ -8,6 +8,7 @@
 #include "libcore/query/one_event.h"
 #include "libcore/retention/only_copies.h"
 #include "libcore/store/range_check.h"
+#include "libcore/subscription/failing.h"
 
 struct findings {
     struct es_name_list names;
@@ -45,17 +46,31 @@ static int find_parked(const struct question *q, struct esdb_text name, struct e
     return is_found ? 0 : ESDB_END;
 }
 
-static int ask_reader(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
-    const struct question *q = context;
+/* ESDB_END: none of the events is on record as failing. */
+static int find_failing(const struct question *q, struct esdb_text name, struct esdb_error *err) {
+    struct es_failing_place place;
+    const int rc = es_failing_locate(q->db, name, (struct es_failing_range){.stream = q->stream}, &place, err);
+    return rc == 0 && place.version >= q->before ? ESDB_END : rc;
+}
+
+/* ESDB_END: the reader's checkpoint has passed those of the events that it selects. */
+static int find_unread(const struct question *q, const struct es_named_reader *reader, struct esdb_error *err) {
     struct esdb_query unread = es_selection_with_hidden(reader->selection);
     uint64_t position;
-    if (reader->is_running || (reader->kind != ES_READER_SUBSCRIPTION && reader->kind != ES_READER_LINK))
-        return 0;
     unread.from_position = reader->position;
     unread.from_version = q->first;
     unread.to_version = q->before - 1;
-    int rc = es_first_selected(q->db, &unread, q->stream, &position, err);
-    if (rc == ESDB_END && reader->kind == ES_READER_SUBSCRIPTION)
+    return es_first_selected(q->db, &unread, q->stream, &position, err);
+}
+
+static int ask_reader(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
+    const struct question *q = context;
+    const bool is_subscription = reader->kind == ES_READER_SUBSCRIPTION;
+    if (!is_subscription && (reader->is_running || reader->kind != ES_READER_LINK))
+        return 0;
+
+    int rc = reader->is_running ? find_failing(q, fmt_text(reader->name), err) : find_unread(q, reader, err);
+    if (rc == ESDB_END && is_subscription)
         rc = find_parked(q, fmt_text(reader->name), err);
     if (rc == 0) {
         es_name_list_add(&q->found->names, reader->noun, fmt_text(reader->name));

@@ -1,5 +1,6 @@
 /* truncation_check.h: a truncation by hand takes no events from a saved state, or from a reader that is not running, unless the
- * user says so. A running reader is ahead of its checkpoint, and may itself be truncating what it has handled. */
+ * user says so. A running reader is ahead of its checkpoint, and may itself be truncating what it has handled, so it needs
+ * only the events that are parked or on record as failing. */
 #ifndef ES_RETENTION_TRUNCATION_CHECK_H
 #define ES_RETENTION_TRUNCATION_CHECK_H
 

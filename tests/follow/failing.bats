@@ -184,3 +184,21 @@ neighbour_of() {
         case $line in *\"version\":1,*) echo fail ;; *\"version\":2,*) echo >>later; echo ok ;; *) echo ok ;; esac; done'
     assert_equal "$(lines_of later)" 1
 }
+
+@test "a truncation does not take the failing event of a running consumer, which reports its loss" {
+    follow --exec -- sh -c "$BAD"
+    wait_for 60 is_failing
+    run -9 esdb-stream truncate s --before 2
+    assert_output --partial 'subscription n'
+    esdb-stream truncate s --before 1
+    esdb-stream truncate s --before 2 --ignore-subscriptions
+    wait_for 60 has_no_lag
+    assert_regex "$(cat said)" 'position 1 has failed, and is not retried: the event no longer exists'
+}
+
+@test "a truncation does not take a parked event of a running consumer" {
+    follow --retries 0 --exec -- sh -c "$BAD"
+    wait_for 60 has_no_lag
+    run -9 esdb-stream truncate s --before 2
+    esdb-stream truncate s --before 1
+}
