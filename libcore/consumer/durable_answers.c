@@ -63,6 +63,10 @@ uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held) {
     return es_pull_unsettled(a->t);
 }
 
+bool es_answers_is_held_up(const struct es_answers *a) {
+    return es_pull_is_held_up(a->t);
+}
+
 int es_answers_take(struct es_answers *a, uint64_t client, uint64_t lease_ms,
                     void (*tell)(void *context, const char *text), void *context, struct esdb_event *out,
                     struct esdb_error *err) {

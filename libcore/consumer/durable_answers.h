@@ -19,6 +19,9 @@ esdb_consumer *es_answers_consumer(const struct es_answers *a);
 /* Returns the number of events that were read and are not settled; *held: how many of them clients hold. */
 uint64_t es_answers_pending(const struct es_answers *a, uint64_t *held);
 
+/* See es_pull_is_held_up(). */
+bool es_answers_is_held_up(const struct es_answers *a);
+
 /* Like esdb_consumer_take(), but skips events that are settled. ESDB_PAUSED: more of the log must be read; call again.
  * ES_ANSWERS_STOPPED: the subscription has ES_PARK_STOP, and parked events that were neither dropped nor marked for a retry.
  * A server has no next run by which somebody decides to go on, so this lasts, whichever holder has parked them.

@@ -104,5 +104,5 @@ void es_failing_add_command(struct es_buffer *out, const char *store, const esdb
                      (unsigned long long)event->position, ES_SHELL_WORD(store), ES_SHELL_WORD(s->name));
     if (s->record.parts > 0 && !s->record.group)
         es_buffer_printf(out, " --partition %u/%u", esdb_partition(event->stream_id, s->record.parts), s->record.parts);
-    es_buffer_add_string(out, " --once --ack stdin >/dev/null");
+    es_buffer_add_string(out, " --wait --once --ack stdin >/dev/null");
 }

@@ -31,7 +31,8 @@ struct es_failing_place {
 int es_failing_locate(esdb *db, struct esdb_text name, struct es_failing_range range, struct es_failing_place *out,
                       struct esdb_error *err);
 
-/* Adds the command line that parks this event and no other. It needs the subscription, so the consumer must be stopped first. */
+/* Adds the command line that parks this event and no other. It needs the subscription, so it waits until the consumer is stopped,
+ * and a server has let go. */
 void es_failing_add_command(struct es_buffer *out, const char *store, const esdb_subscription *s,
                             const struct esdb_parked *event);
 

@@ -36,16 +36,25 @@ static void release(struct held **link) {
     es_audience_swap(previous);
 }
 
+/* Once an event is on record as failing, the number of retries decides nothing more, and somebody may want to park it. */
+static bool is_idle(const struct held *h) {
+    const uint64_t unused_ms = es_monotonic_ms() - h->used_ms;
+    uint64_t taken, pending = es_answers_pending(h->answers, &taken);
+
+    if (taken > 0 || unused_ms <= IDLE_MS)
+        return false;
+    return pending == 0 || unused_ms > RETRIES_MS || es_answers_is_held_up(h->answers);
+}
+
 /* Ends leases, saves checkpoints and renews the lease of a replicated store. */
 static bool maintain(bool is_last) {
     for (struct held **link = &all, *h; (h = *link) != NULL;) {
         struct esdb_error err = {0};
         int rc = esdb_consumer_wait(es_answers_consumer(h->answers), 0, &err);
-        uint64_t taken, pending = es_answers_pending(h->answers, &taken);
 
         if (rc < 0)
             sv_report(rc, &err);
-        if (rc != 0 || is_last || (taken == 0 && es_monotonic_ms() - h->used_ms > (pending > 0 ? RETRIES_MS : IDLE_MS)))
+        if (rc != 0 || is_last || is_idle(h))
             release(link);
         else
             link = &h->next;

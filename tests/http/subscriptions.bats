@@ -198,3 +198,13 @@ takes() {
     expect 409 POST '/subscriptions/m/ack?client=c&position=999'
     assert_output --partial 'has not taken such an event'
 }
+
+@test "the advised command parks a failing event of a client that has stopped" {
+    failing() { esdb-sub info mailer | jq -r ".failing$1"; }
+    subscribe
+    run -123 esdb-tail --name mailer --once --backoff 1ms --exec -- false
+    takes 'client=x&limit=1' 0
+    expect 204 POST "$S/refuse?client=x&position=0"
+    run timeout 40 sh -c "$(failing .park_command)"
+    assert_equal "$(esdb-sub parked list mailer | jq .position) $(failing)" '0 null'
+}
