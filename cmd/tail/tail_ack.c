@@ -31,15 +31,40 @@ static void settle_unprinted(void *context, uint64_t position) {
         a->t->demand++;
 }
 
+static bool wants_more(const struct acked *a) {
+    return !a->t->pull || a->t->demand > 0;
+}
+
+static void print_more(struct acked *a) {
+    struct es_taken_event taken;
+
+    while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
+        a->t->demand -= a->t->pull;
+        cmd_tail_print_event(cmd_stdout(), &taken.event);
+        es_follower_note_printed(a->f, taken.event.position);
+    }
+    es_follower_write_out(a->f, !a->t->acks_by_stdin);
+}
+
 /* ---- lines from stdin ---- */
 
-/* Returns the position of the unacknowledged event that the word names; UINT64_MAX: none. */
-static uint64_t find(const struct acked *a, struct esdb_text word) {
+/* Returns the position of the unacknowledged event that the word names; UINT64_MAX: none. The command that parks a failing event
+ * names it before it is printed, and any number of events may wait before it. */
+static uint64_t find(struct acked *a, struct esdb_text word) {
     char digits[32] = "";
     uint64_t position;
 
     memcpy(digits, word.at, word.len < sizeof digits ? word.len : 0);
-    return es_follower_find(a->f, cmd_parse_position(digits, &position) ? position : UINT64_MAX, word);
+    if (!cmd_parse_position(digits, &position))
+        return es_follower_find(a->f, UINT64_MAX, word);
+
+    const uint64_t found = es_follower_find(a->f, position, word);
+
+    if (found != UINT64_MAX || !es_follower_is_failing(a->f, position))
+        return found;
+    while (!cmd_stopped && wants_more(a) && es_follower_approach(a->f, position))
+        print_more(a);
+    return es_follower_find(a->f, position, word);
 }
 
 static struct esdb_text next_word(struct esdb_text *line) {
@@ -127,21 +152,6 @@ static bool has_failed(const struct acked *a) {
 
 static bool must_stop(const struct acked *a) {
     return cmd_stopped || a->ended || es_follower_state(a->f).has_stopped;
-}
-
-static bool wants_more(const struct acked *a) {
-    return !a->t->pull || a->t->demand > 0;
-}
-
-static void print_more(struct acked *a) {
-    struct es_taken_event taken;
-
-    while (!cmd_stopped && wants_more(a) && es_follower_take(a->f, CLIENT, false, &taken)) {
-        a->t->demand -= a->t->pull;
-        cmd_tail_print_event(cmd_stdout(), &taken.event);
-        es_follower_note_printed(a->f, taken.event.position);
-    }
-    es_follower_write_out(a->f, !a->t->acks_by_stdin);
 }
 
 /* Waits for input on stdin and, if more events are wanted, for new ones in the store. */

@@ -7,6 +7,7 @@
 #include "libcore/consumer/commands.h"
 #include "libcore/consumer/preview.h"
 #include "libcore/consumer/progress.h"
+#include "libcore/subscription/failing.h"
 
 struct es_follower {
     struct esdb_consumer t;
@@ -332,6 +333,26 @@ int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeou
     if (fd < 0 && !has_commands(f)) /* those make do with polling */
         note(f, es_fail(&f->t.c.err, fd, "cannot wait for events"));
     return fd < 0 ? -1 : fd;
+}
+
+bool es_follower_is_failing(struct es_follower *f, uint64_t position) {
+    struct es_consumer *c = &f->t.c;
+    const struct es_failing_range range = {.from = position};
+    struct es_failing_place place;
+
+    return note(f, es_failing_locate(c->db, es_consumer_name(c), range, &place, &c->err)) == 0 &&
+           place.position == position;
+}
+
+bool es_follower_approach(struct es_follower *f, uint64_t position) {
+    struct esdb_consumer *t = &f->t;
+
+    if (f->failure != 0 || t->has_stopped || t->at_end || es_consumer_is_at_limit(&t->c) ||
+        es_consumer_position(&t->c) > position)
+        return false;
+    if (t->flight.count >= t->max)
+        t->max += f->o->queue.max;
+    return has_room(f);
 }
 
 bool es_follower_is_finished(struct es_follower *f) {

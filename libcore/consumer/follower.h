@@ -110,6 +110,11 @@ void es_follower_await_reader(struct es_follower *f);
  * there may be more events, if they are wanted and can come; otherwise -1. */
 int es_follower_prepare_wait(struct es_follower *f, bool wants_more, int *timeout_ms);
 
+/* Returns whether the event at this position is on record as failing. */
+bool es_follower_is_failing(struct es_follower *f, uint64_t position);
+/* Returns whether more events must be taken to get to this position, and makes room for them, even beyond the limit of the queue. */
+bool es_follower_approach(struct es_follower *f, uint64_t position);
+
 /* Call when no event could be taken. True: with `once`, or at the end of the cursor's range, all were answered. */
 bool es_follower_is_finished(struct es_follower *f);
 

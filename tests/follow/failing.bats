@@ -24,11 +24,10 @@ failing() { esdb-sub info n | jq -c ".failing$1"; }
 is_failing() { [ "$(failing .version)" != null ]; }
 has_no_lag() { [ "$(esdb-sub lag n | jq .lag)" = 0 ]; }
 
-# Prints the name of another stream in the same partition of a group.
-neighbour_of() {
-    local n=0 partition
-    partition=$(esdb-stream partition "$1" 64)
-    until [ "$(esdb-stream partition "good-$n" 64)" = "$partition" ]; do n=$((n + 1)); done
+# Prints the name of a stream in this partition of a group.
+stream_in_partition() {
+    local n=0
+    until [ "$(esdb-stream partition "good-$n" 64)" = "$1" ]; do n=$((n + 1)); done
     echo "good-$n"
 }
 
@@ -164,7 +163,7 @@ neighbour_of() {
     # Two streams fail, in two partitions of a group. Each has another stream of its partition behind it.
     for bad in bad-a bad-b; do
         events 1 "$bad"
-        events 2 "$(neighbour_of "$bad")"
+        events 2 "$(stream_in_partition "$(esdb-stream partition "$bad" 64)")"
     done | esdb-append -q
     for sharing in --partition=1/1 --group; do
         for _ in 1 2; do
@@ -201,4 +200,26 @@ neighbour_of() {
     wait_for 60 has_no_lag
     run -9 esdb-stream truncate s --before 2
     esdb-stream truncate s --before 1
+}
+
+@test "the advised command parks an event far behind the checkpoint of a group" {
+    # One member is kept busy by a slow stream. The other has the second half of the partitions, and gets to the bad event.
+    slow=$(stream_in_partition 1)
+    fast=$(stream_in_partition 64)
+    { events 1500 "$slow"; events 11000 "$fast"; } | esdb-append -q
+    esdb-sub create n 'good-*' --group
+    cat >handler <<EOF
+while read -r line; do
+    case \$line in *'"$slow"'*) sleep 0.1; echo ok ;; *'"version":10999,'*) echo fail ;; *) echo ok ;; esac # sleep: it is slow
+done
+EOF
+    for _ in 1 2; do
+        esdb-tail --name n --group --backoff 1ms --exec-loop -- sh handler 2>/dev/null 3>&- &
+        members+=($!)
+    done
+    wait_for 60 is_failing
+    kill "${members[@]}"
+    wait "${members[@]}"
+    run -9 sh -c "$(esdb-sub info n | jq -r .failing.park_command)"
+    assert_equal "$(esdb-sub parked list n | jq .version) $(failing)" '10999 null'
 }
