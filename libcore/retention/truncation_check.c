@@ -69,9 +69,11 @@ static int ask_reader(const void *context, const struct es_named_reader *reader,
     if (!is_subscription && (reader->is_running || reader->kind != ES_READER_LINK))
         return 0;
 
-    int rc = reader->is_running ? find_failing(q, fmt_text(reader->name), err) : find_unread(q, reader, err);
+    struct question unhandled = *q;
+    unhandled.before -= reader->is_running; /* its handler may have just succeeded with the last of the events */
+    int rc = reader->is_running ? find_failing(&unhandled, fmt_text(reader->name), err) : find_unread(q, reader, err);
     if (rc == ESDB_END && is_subscription)
-        rc = find_parked(q, fmt_text(reader->name), err);
+        rc = find_parked(&unhandled, fmt_text(reader->name), err);
     if (rc == 0) {
         es_name_list_add(&q->found->names, reader->noun, fmt_text(reader->name));
         q->found->has_reader = true;

@@ -187,7 +187,7 @@ stream_in_partition() {
 @test "a truncation does not take the failing event of a running consumer, which reports its loss" {
     follow --exec -- sh -c "$BAD"
     wait_for 60 is_failing
-    run -9 esdb-stream truncate s --before 2
+    run -9 esdb-stream truncate s --before 3
     assert_output --partial 'subscription n'
     esdb-stream truncate s --before 1
     esdb-stream truncate s --before 2 --ignore-subscriptions
@@ -198,8 +198,16 @@ stream_in_partition() {
 @test "a truncation does not take a parked event of a running consumer" {
     follow --retries 0 --exec -- sh -c "$BAD"
     wait_for 60 has_no_lag
-    run -9 esdb-stream truncate s --before 2
+    run -9 esdb-stream truncate s --before 3
     esdb-stream truncate s --before 1
+}
+
+@test "after an outage, a handler may truncate the event on which it had failed" {
+    follow --exec -- sh -c '[ -e up ] && esdb-stream truncate s --before $((ESDB_VERSION + 1))'
+    wait_for 60 is_failing
+    touch up
+    wait_for 60 has_no_lag
+    assert_equal "$(esdb-read s --count)" 0
 }
 
 @test "the advised command parks an event far behind the checkpoint of a group" {
