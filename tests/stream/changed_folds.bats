@@ -220,7 +220,7 @@ save_at() {
 
 versions() { esdb-snapshot list a | jq .version | sort -n | xargs; }
 
-@test "once events are gone, pruning spares the newest usable snapshot of each fold" {
+@test "once events are gone, pruning spares the newest snapshot of each fold" {
     put a Paid {0..11}
     save_at 10 0 2
     save_at 100 3 5
@@ -229,23 +229,23 @@ versions() { esdb-snapshot list a | jq .version | sort -n | xargs; }
     echo 8 | esdb-snapshot save --version 7 a
     esdb-stream truncate --no-require-snapshot --before 3 a
     esdb-snapshot prune --strict --keep 2 a >pruned
-    gives 7 jq .deleted pruned
-    gives '2 5 7 10 11' versions
+    gives 6 jq .deleted pruned
+    gives '1 2 5 7 10 11' versions
     esdb-snapshot delete --at 7 a
     gives 120 esdb-fold a --reduce '. + 10'
     gives 1200 esdb-fold a --reduce '. + 100'
     start_server
     esdb-snapshot prune -S "$URL" --keep 1 a
-    gives '2 5 11' versions
+    gives '1 2 5 11' versions
     save_at 10 11
     curl -fsS -X POST "$URL/snapshots/a/prune?keep=1"
-    gives '5 11' versions
+    gives '1 5 11' versions
 }
 
-@test "pruning spares no snapshot of a fold while the stream has all its events" {
+@test "pruning spares the newest snapshot of each fold while the stream has all its events" {
     put a Paid 0 1 2
     save_at 10 0
     save_at 1 1 2
     esdb-snapshot prune --keep 1 a
-    gives 2 versions
+    gives '0 2' versions
 }
