@@ -628,6 +628,7 @@ test('archives are read for the list, the counts, an event and the download, unl
   await page.activate('.empty a');
   await page.shows('pre.card', ['"GET /item" request=R7 done']);
 
+  tool('stream', ['set', '-S', store, '--no-archive', 'log-web']);
   scavenge(store, 'log-web', '20950');
   await page.goto(url + '#/events');
   await page.reload();
