@@ -6,8 +6,10 @@
 #include "libcore/base/warning.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/segment_chain.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 
 static uint64_t index_size(const esdb *db, uint64_t segment) {
@@ -61,4 +63,28 @@ uint64_t es_make_room(esdb *db, uint64_t budget, bool (*has_room)(void *context)
         es_notice("%s: deleted %zu index%s (%llu bytes) to make room on the full disk; indexes are rebuilt later",
                   db->path, deleted, deleted == 1 ? "" : "es", (unsigned long long)freed);
     return freed;
+}
+
+/* A closed segment keeps its live index until it is sealed, for which the disk may have become full too soon. */
+static bool discard_unsealed_indexes(esdb *db) {
+    uint64_t *names;
+    size_t count;
+    bool any = false;
+    if (es_lock_compaction(db, NULL) < 0)
+        return false;
+    const uint64_t committed = db->settings.replicated && es_head_valid(db) ? es_head_committed(db) : UINT64_MAX;
+    if (es_segment_list(db, &names, &count, NULL) == 0) {
+        for (size_t i = 0; i + 1 < count && names[i + 1] - 1 <= committed; i++) {
+            any |= es_segment_stat(db, names[i], ES_NAME_LIVE, NULL) == 0;
+            es_live_discard(db, names[i]);
+        }
+        free(names);
+    }
+    es_unlock_compaction(db);
+    return any;
+}
+
+bool es_delete_all_indexes(esdb *db) {
+    const bool had_unsealed = discard_unsealed_indexes(db);
+    return es_make_room(db, ES_ALL_INDEXES, NULL, NULL) > 0 || had_unsealed;
 }

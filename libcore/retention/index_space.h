@@ -16,4 +16,7 @@ bool es_index_delete(esdb *db, uint64_t segment);
 #define ES_ALL_INDEXES UINT64_MAX
 uint64_t es_make_room(esdb *db, uint64_t budget, bool (*has_room)(void *context), void *context);
 
+/* Deletes the indexes of all closed segments, also of those that could not be sealed, and returns whether there were any. */
+bool es_delete_all_indexes(esdb *db);
+
 #endif

@@ -104,8 +104,7 @@ static int archive_even_if_full(esdb_archive *a, struct esdb_cut *cuts, size_t c
                                 struct esdb_error *err) {
     struct esdb_error why = {0};
     const int rc = es_archive_plan(a, cuts, count, refusal, &why);
-    if (es_is_full(rc) && !es_archive_is_in_store(a) && !es_archive_is_noted(a) &&
-        es_make_room(a->db, ES_ALL_INDEXES, NULL, NULL) > 0)
+    if (es_is_full(rc) && !es_archive_is_in_store(a) && !es_archive_is_noted(a) && es_delete_all_indexes(a->db))
         return es_archive_plan(a, cuts, count, refusal, err);
     return es_pass_on(err, rc, &why);
 }

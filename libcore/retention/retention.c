@@ -606,7 +606,7 @@ static int truncate_all(esdb *db, esdb_plan *p, struct es_truncation *t, uint64_
                                                 .in_store = es_plan_archives_in_store(p, cut->stream_id)};
     }
     int rc = es_streams_truncate(db, t, count, &why);
-    if (es_is_full(rc) && es_make_room(db, ES_ALL_INDEXES, NULL, NULL) > 0) {
+    if (es_is_full(rc) && es_delete_all_indexes(db)) {
         why = (struct esdb_error){0};
         rc = es_streams_truncate(db, t, count, &why);
     }

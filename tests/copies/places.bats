@@ -195,6 +195,29 @@ frees_full_disk() {
     frees_full_disk
 }
 
+@test "a scavenge frees the disk of a node that was full before the segments could be sealed" {
+    needs_root
+    mount_at disk -t tmpfs -o size=10m none
+    mkdir disk/store
+    ln -s disk/store a
+    export ESDB_STORE=a
+    esdb-init --segment-size 1M --store-id "$cluster_id"
+    cluster_start a
+    esdb-stream set --max-count 1 'log-*'
+    awk 'BEGIN { for (i = 0; i < 20000; i++)
+        printf "{\"stream_id\":\"log-%d\",\"event_type\":\"Line\",\"data\":\"%0500d\"}\n", i % 1000, i }' >lines
+    # Nobody seals a segment while the compaction lock is held.
+    run ! python3 -c '
+import fcntl, subprocess, sys
+lock = open("disk/store/lock", "r+")
+fcntl.lockf(lock, fcntl.LOCK_EX, 1, 2)
+sys.exit(subprocess.call("esdb-append -q --batch 200 <lines || dd if=/dev/zero of=disk/ballast bs=4K", shell=True))'
+    esdb-scavenge -q --archive=old
+    assert_equal "$(esdb-read 'log-*' --no-archive --count)" 1000
+    log_lines 1000
+    esdb-verify -q
+}
+
 @test "nodes copy archives without a temporary directory" {
     export ESDB_STORE=a
     TMPDIR=$PWD/missing cluster_start a b
