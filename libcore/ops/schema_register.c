@@ -1,5 +1,5 @@
-/* schema_register.c: esdb_schema_register() and esdb_schema_unregister(), which say after a change whether an enforced type has
- * lost its check, which readers know only a former name, and which projections and snapshots are stranded. */
+/* schema_register.c: esdb_schema_register() and esdb_schema_unregister(), which say after a change which readers know only a former
+ * name, and which projections and snapshots are stranded. */
 #include <stdio.h>
 
 #include "libcore/base/each.h"
@@ -11,36 +11,6 @@
 #include "libcore/retention/stranded.h"
 #include "libcore/schema/schema.h"
 #include "libcore/schema/schema_compare.h"
-
-static bool has_enforced_check(const esdb_schemas *schemas, struct esdb_text type) {
-    const struct esdb_schema *def = esdb_schemas_find(schemas, type);
-    if (!def || !esdb_schemas_is_enforced(schemas, type))
-        return false;
-    return def->check_with.at || (def->check.at && !es_schema_program_is(def->check, "true"));
-}
-
-/* A type may have been enforced by a former name, which the new definition leaves out. */
-static void warn_of_lost_check(esdb *db, const struct esdb_schema *def, const esdb_schemas *before) {
-    bool was_checked = has_enforced_check(before, def->event_type), is_enforced = false;
-    char type[FMT_EVENT_TYPE_MAX + 1] = "";
-    for (size_t i = 0; i < def->former_type_count; i++)
-        was_checked |= has_enforced_check(before, def->former_types[i]);
-    if (!was_checked)
-        return;
-    for (size_t i = 0; i < before->enforced_count; i++)
-        is_enforced |= es_schema_matches(def, before->enforced[i]);
-    memcpy(type, def->event_type.at, def->event_type.len);
-    if (!def->check.at && !def->check_with.at)
-        es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%s: the enforced type no longer has a check, so invalid events are accepted; register it again with "
-                "--replace, and with --check or --check-with",
-                type);
-    if (!is_enforced)
-        es_warn(ES_WARN_AFFECTED_CONSUMERS,
-                "%s: the type was enforced by a name that it no longer has, so invalid events are accepted; "
-                "run: esdb-schema enforce -S %s %s",
-                type, ES_SHELL_WORD(esdb_path(db)), ES_SHELL_OPERAND(type));
-}
 
 /* Names the projections that the changes of schemas from this position on oblige to rebuild, and that lack events for it. Their
  * states are not discarded, so each goes on once the schemas are as before. */
@@ -93,7 +63,6 @@ int esdb_schema_register_described(esdb *db, const struct esdb_schema *schema, s
         return rc;
     *changed = before != NULL;
     if (before) {
-        warn_of_lost_check(db, schema, before);
         es_warn_of_renaming(db, schema, before);
         advise_going_back(db, schema, before, way_back);
         warn_of_stopped_projections(db, schema->event_type, end, way_back);

@@ -202,8 +202,33 @@ static int check_steps_kept(const struct esdb_schema *def, const struct esdb_sch
     return 0;
 }
 
+static bool has_check(const struct esdb_schema *def) {
+    return def->check_with.at || def->check.at;
+}
+
+/* Invalid events would be stored for good if an enforced check ended by mistake. */
+static int check_enforcement_kept(const struct esdb_schema *def, const struct esdb_schema *old, const esdb_schemas *now,
+                                  struct esdb_error *err) {
+    const bool accepts_all = !has_check(old) || (!old->check_with.at && es_schema_program_is(old->check, "true"));
+    bool stays_enforced = false;
+    if (accepts_all || !esdb_schemas_is_enforced(now, old->event_type))
+        return 0;
+    if (!has_check(def))
+        return es_fail_stream(err, ESDB_EUSAGE, old->event_type,
+                              "is enforced, but the new definition has no check; give it with --check or --check-with. "
+                              "The check 'true' accepts every event");
+    for (size_t i = 0; i < now->enforced_count; i++)
+        stays_enforced |= es_schema_matches(def, now->enforced[i]);
+    return stays_enforced
+               ? 0
+               : es_fail_stream(err, ESDB_ECONFLICT, old->event_type,
+                                "is enforced by a name that the new definition lacks; first enforce it by its "
+                                "present name, or end that with enforce --off");
+}
+
 /* Checks that the new schema may take over from one that has one of its names. */
-static int may_succeed(const struct change *c, const struct esdb_schema *old, struct esdb_error *err) {
+static int may_succeed(const struct change *c, const struct esdb_schema *old, const esdb_schemas *now,
+                       struct esdb_error *err) {
     const struct esdb_schema *def = c->def;
     struct esdb_text type = old->event_type;
     if (!es_schema_has_name(def, type))
@@ -222,17 +247,17 @@ static int may_succeed(const struct change *c, const struct esdb_schema *old, st
         if (!es_schema_has_name(def, old->former_types[i]))
             return es_fail_stream(err, ESDB_ECONFLICT, type, "the former name %.*s is missing from the new definition",
                                   (int)old->former_types[i].len, old->former_types[i].at);
-    return 0;
+    return check_enforcement_kept(def, old, now, err);
 }
 
 /* Checks the schemas that have one of the names, and unregisters those of former names. */
 static int take_over(struct change *c, const esdb_schemas *now, struct esdb_error *err) {
     const struct esdb_schema *def = c->def, *old = esdb_schemas_find(now, def->event_type);
-    int rc = old ? may_succeed(c, old, err) : 0;
+    int rc = old ? may_succeed(c, old, now, err) : 0;
     for (size_t i = 0; rc == 0 && i < def->former_type_count; i++) {
         if (!(old = esdb_schemas_find(now, def->former_types[i])))
             continue;
-        rc = may_succeed(c, old, err);
+        rc = may_succeed(c, old, now, err);
         if (rc == 0 && fmt_text_equal(old->event_type, def->former_types[i]))
             rc = add_record(c, old->event_type, ES_SCHEMA_UNREGISTERED, (struct esdb_text){0}, err);
     }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2016 # $or is JSON
-# A schema that renames a type or drops an enforced check says so, and its advice works.
+# A schema that renames a type says so, one that drops an enforced check is refused, and the advice works.
 load ../lib/load
 load ../lib/http
 load ../lib/affected
@@ -113,12 +113,14 @@ enforce_check() {
     assert_equal "$(total)" 3
 }
 
-@test "an enforced type that loses its check is named once, also under a new name" {
+@test "an enforced type cannot lose its check, also under a new name or by a replacement" {
     enforce_check
-    run -0 "${RENAME[@]}" --strict
-    assert_output --regexp 'New: the enforced type no longer has a check.*--replace, and with --check.*\[affected-consumers\]$'
-    assert_silent "${RENAME[@]}"
-    assert_silent "${RENAME[@]}" --replace --check check.jq
+    run -2 "${RENAME[@]}"
+    assert_output --regexp 'T: is enforced, but the new definition has no check.*--check'
+    run -2 esdb-schema register -q T --version 2
+    run -2 esdb-schema register -q T --version 1 --replace
+    assert_equal "$(esdb-schema list | jq -c '[.event_type, .version, .checked]')" '["T",1,true]'
+    assert_silent "${RENAME[@]}" --check check.jq
     run -8 add_new 0
 }
 
@@ -131,20 +133,23 @@ enforce_check() {
     assert_silent esdb-schema register -q Free --version 2
 }
 
-@test "a type that loses the name by which it was enforced is named" {
+@test "a type cannot lose the only name by which it is enforced" {
     enforce_check
     assert_silent "${RENAME[@]}" --check check.jq
-    esdb-schema register -q --strict New --version 2 --replace --check check.jq 2>warnings
-    run_advice 'New: the type was enforced by a name'
+    run -3 esdb-schema register -q New --version 2 --replace --check check.jq
+    assert_output --partial 'New: is enforced by a name that the new definition lacks'
+    esdb-schema enforce New
+    assert_silent esdb-schema register -q New --version 2 --replace --check check.jq
     run -8 add_new 0
 }
 
-@test "both warnings reach a client" {
+@test "the refusal and the warning reach a client" {
     enforce_check
     esdb-sub create mailer s -t T
     start_server
-    run -0 "${RENAME[@]}" --strict -S "$URL"
-    assert_line --partial 'New: the enforced type no longer has a check'
+    run -2 "${RENAME[@]}" -S "$URL"
+    assert_output --partial 'the new definition has no check'
+    run -0 "${RENAME[@]}" --strict -S "$URL" --check check.jq
     assert_line --partial 'subscription mailer selects T, but not its new name New'
 }
 
