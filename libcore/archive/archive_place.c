@@ -70,6 +70,13 @@ static int make_folder(const esdb_archive *a, int parent, const char *name, bool
     return rc < 0 ? rc : fd;
 }
 
+/* The store may be older than the rule that closes new directories to other users, or be inside a closed one. */
+static void close_to_others(int dir) {
+    struct stat st;
+    if (es_fstat(dir, &st) == 0 && st.st_mode & S_IRWXO)
+        (void)es_set_directory_mode(dir, st.st_mode & 07770);
+}
+
 /* Creates the folder that the user named. Symbolic links in its path are followed as usual. */
 static int make_named(const esdb_archive *a) {
     char *path = strdup(a->where), *name;
@@ -87,6 +94,8 @@ static int make_named(const esdb_archive *a) {
         parent = es_open_directory(".");
     }
     int fd = parent < 0 ? parent : make_folder(a, parent, name, true);
+    if (fd >= 0)
+        close_to_others(fd);
     es_close(&parent);
     free(path);
     return fd;

@@ -366,7 +366,8 @@ static int fill(struct backup *b) {
     rc = write_manifest(b);
     int folders[] = {b->log, b->tables, b->place.dir};
     for (size_t i = 0; rc == 0 && i < 3; i++) {
-        rc = es_adopt_directory(b->db, folders[i]);
+        rc = folders[i] == b->place.dir ? es_new_directory_own_like(&b->place, b->db->dir)
+                                        : es_adopt_directory(b->db, folders[i]);
         if (rc == 0)
             rc = es_fsync(folders[i]);
     }

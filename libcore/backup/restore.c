@@ -244,6 +244,7 @@ static int set_owners(struct restore *x) {
     const int folders[] = {x->log, x->tables, x->place.dir};
     struct stat like;
     int rc = es_fstat(x->from->dir, &like);
+    like.st_mode = es_new_directory_mode(&x->place, like.st_mode);
     like.st_uid = owner.uid;
     like.st_gid = owner.gid;
     if (rc == 0 && (owner.uid != of_backup.uid || owner.gid != of_backup.gid))

@@ -117,7 +117,7 @@ int es_target_make(const struct es_target *t, const esdb *db, struct esdb_error 
     if (rc == 0)
         rc = make_pieces_folder(&n, db);
     if (rc == 0)
-        rc = es_adopt_directory(db, n.dir);
+        rc = es_new_directory_own_like(&n, db->dir);
     if (rc == 0)
         rc = es_new_directory_commit(&n, false, err);
     if (rc < 0) {

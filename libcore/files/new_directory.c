@@ -7,6 +7,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/os/calls.h"
+#include "libcore/os/owner.h"
 
 #define ABOVE_MAX 256u      /* directories above that are looked at */
 #define SUBVOLUME_INODE 256 /* of the root of every btrfs subvolume */
@@ -378,6 +379,21 @@ int es_new_directory_folder(const struct es_new_directory *n, const char *name) 
     if (folder >= 0 && n->is_entrusted)
         (void)es_set_owner(folder, n->owner, (gid_t)-1);
     return folder;
+}
+
+mode_t es_new_directory_mode(const struct es_new_directory *n, mode_t model) {
+    struct stat before;
+    const mode_t allowed = es_fstatat(n->parent, n->name, &before) == 0 ? before.st_mode : 0;
+    return model & (allowed | ~(mode_t)S_IRWXO);
+}
+
+int es_new_directory_own_like(const struct es_new_directory *n, int model) {
+    struct stat st;
+    const int rc = es_fstat(model, &st);
+    if (rc < 0)
+        return rc;
+    st.st_mode = es_new_directory_mode(n, st.st_mode);
+    return es_try_to_own_directory_like(n->dir, &st);
 }
 
 /* ---- ending ---- */

@@ -56,6 +56,12 @@ int es_new_directory_existing(const struct es_new_directory *n, struct esdb_erro
 /* Fails, with ESDB_EUSAGE or as above, unless the destination is absent or empty. */
 int es_new_directory_is_free(const struct es_new_directory *n, struct esdb_error *err);
 
+/* Returns the mode for it: that of its model, but other users get no rights that they lack in the directory that it replaces. */
+mode_t es_new_directory_mode(const struct es_new_directory *n, mode_t model);
+
+/* Gives it that mode, and the owner of the directory `model` if the file system allows that. 0 or -errno. */
+int es_new_directory_own_like(const struct es_new_directory *n, int model);
+
 /* Makes the directory durable and puts it in its place; `replace`: instead of the one that is there, of which all
  * that is_own names is removed.
  * All that was made inside must be durable. On failure the place is as it was, and es_new_directory_abort must still be called. */

@@ -145,7 +145,7 @@ int es_create(const char *path, const struct esdb_settings *settings, uint64_t i
         db->settings.replicated = true;
         db->settings.incarnation = incarnation;
     }
-    int made = rc == 0 ? es_mkdir(path, 0777) : -EEXIST;
+    int made = rc == 0 ? es_mkdir(path, 0770) : -EEXIST;
     if (made < 0 && made != -EEXIST)
         rc = es_fail(err, made, "%s", path);
     if (rc == 0)

@@ -114,7 +114,7 @@ int rd_store_prepare(const char *path, struct esdb_error *err) {
     char raft[4096];
     struct stat st;
     snprintf(raft, sizeof raft, "%s/raft", path);
-    int rc = es_mkdir(path, 0775), dir = rc < 0 && rc != -EEXIST ? rc : es_open_directory(path);
+    int rc = es_mkdir(path, 0770), dir = rc < 0 && rc != -EEXIST ? rc : es_open_directory(path);
     rc = dir < 0 ? dir : es_fstat(dir, &st);
     es_close(&dir);
     if (rc == 0)

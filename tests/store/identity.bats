@@ -67,7 +67,7 @@ assert_ends() {
     chmod 644 s/lock
     echo '{"event_type":"A"}' | esdb-append -q -S s a
     assert_equal "$(stat -c %a s/lock)" 600
-    assert_equal "$(stat -c %a s/head)" 644
+    assert_equal "$(stat -c %a s/head)" 640
     chmod 664 s/lock # the group was given the right to append
     echo '{"event_type":"A"}' | esdb-append -q -S s a
     assert_equal "$(stat -c %a s/lock)" 660

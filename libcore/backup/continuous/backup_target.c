@@ -302,7 +302,7 @@ static int hand_over(const struct reading *r, const struct es_new_directory *hid
     if (rc == 0 && (st.st_uid != r->owner.uid || st.st_gid != r->owner.gid))
         rc = es_give_tree(hidden->dir, r->owner);
     if (rc == 0)
-        rc = es_set_directory_mode(hidden->dir, 0700 | (r->b.manifest.mode & 07777));
+        rc = es_set_directory_mode(hidden->dir, 0700 | (r->b.manifest.mode & 07770));
     return rc < 0 ? es_fail(r->err, rc, "%s", hidden->temporary) : 0;
 }
 

@@ -1,0 +1,49 @@
+#!/usr/bin/env bats
+# The directories that esdb creates for events are closed to other users. Those that exist keep their modes.
+load ../lib/load
+
+setup() {
+    esdb_setup
+    umask 022
+}
+
+modes() { stat -c %a "$@" | xargs; }
+
+# Makes a store as version 1.5 did, which everybody can read.
+open_store() {
+    mkdir old
+    esdb-init old
+    export ESDB_STORE=$PWD/old
+    events 3 s | esdb-append -q
+}
+
+@test "a new store can be read by its group, and by nobody else" {
+    esdb-init new
+    assert_equal "$(modes new new/log new/log/*.log)" '750 750 640'
+    (umask 077 && esdb-init own)
+    (umask 000 && esdb-init loose)
+    esdb-init --shared group shared
+    assert_equal "$(modes own loose shared)" '700 770 2770'
+}
+
+@test "new backups, restores and archive directories of an open store are closed" {
+    open_store
+    esdb-backup -q backup
+    esdb-backup -q --follow --once pieces
+    esdb-backup -q restore old from-store
+    esdb-backup -q restore pieces from-pieces
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive=cold s
+    assert_equal "$(modes old backup pieces from-store from-pieces cold)" '755 750 750 750 750 750'
+}
+
+@test "directories that exist keep their modes" {
+    open_store
+    mkdir backup cold
+    esdb-backup -q closed
+    for _ in 1 2; do
+        esdb-backup -q backup
+        esdb-backup -q closed
+    done
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive=cold s
+    assert_equal "$(modes old old/log/*.log | cut -c 1-3) $(modes backup cold closed)" '755 755 755 750'
+}
