@@ -91,9 +91,12 @@ static int put_quarantined(void *context, const struct esdb_quarantined *q) {
     const struct esdb_verify_options *o = context;
     struct esdb_finding f = {.kind = ESDB_FINDING_NOTE};
     snprintf(f.file, sizeof f.file, "%s", q->file);
-    snprintf(f.text, sizeof f.text,
-             "%" PRIu64 " bytes of log/%016" PRIx64 ".log, offset %" PRIu64 " (%s), with %" PRIu64 " whole event%s",
-             q->length, q->segment, q->offset, q->reason, q->events, plural(q->events));
+    if (q->segment == 0)
+        snprintf(f.text, sizeof f.text, "%" PRIu64 " bytes (%s)", q->length, q->reason);
+    else
+        snprintf(f.text, sizeof f.text,
+                 "%" PRIu64 " bytes of log/%016" PRIx64 ".log, offset %" PRIu64 " (%s), with %" PRIu64 " whole event%s",
+                 q->length, q->segment, q->offset, q->reason, q->events, plural(q->events));
     return o->finding(o->context, &f);
 }
 

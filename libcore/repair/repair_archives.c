@@ -3,7 +3,6 @@
  *
  * Archives are compared by their versions, because an erasure can change a key. Events that were erased since the backup
  * are left out before anything is written to the store. */
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "format/bytes.h"
@@ -15,6 +14,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/os/calls.h"
 #include "libcore/repair/repair_steps.h"
+#include "libcore/retention/replaced_archives.h"
 
 /* ---- one archive ---- */
 
@@ -107,19 +107,6 @@ static bool has_doubtful_owner(const struct copying *c, esdb_archive *own, const
     return is_doubtful;
 }
 
-/* The new name is no key, so the file is no longer an archive. */
-static int set_aside(esdb_archive *own, const char *key, struct esdb_error *err) {
-    char name[FMT_ARCHIVE_KEY_ROOM + sizeof ".replaced-18446744073709551615"];
-    snprintf(name, sizeof name, "%s.replaced-%" PRIu64, key, es_clock_us());
-    const int rc = es_renameat(own->dir, key, name);
-    if (rc < 0)
-        return es_fail(err, rc, "%s/%s", own->where, key);
-    es_notice("%s/%s: keeps a damaged archive that names another store or history; erasures do not reach this file, so "
-              "delete it when you no longer need it",
-              own->where, name);
-    return 0;
-}
-
 /* Replaces only what is damaged. */
 static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error *err) {
     const struct es_archive_manifest *m = &c->draft.manifest;
@@ -128,7 +115,7 @@ static int save(struct copying *c, esdb_archive *own, int fd, struct esdb_error 
     fmt_archive_key(ES_ARCHIVE_STREAM(m), m->from, m->to, key);
     int rc = m->count > 0 ? examine(own, key, &why) : ESDB_ENOTFOUND;
     if ((rc == ESDB_EHISTORY || rc == ESDB_ECORRUPT) && has_doubtful_owner(c, own, key)) {
-        const int moved = set_aside(own, key, err);
+        const int moved = es_archive_quarantine(own, key, err);
         if (moved < 0)
             return moved;
         rc = ESDB_ENOTFOUND;

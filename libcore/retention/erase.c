@@ -31,6 +31,7 @@
 #include "libcore/retention/erase_returned.h"
 #include "libcore/retention/erase_selected.h"
 #include "libcore/retention/only_copies.h"
+#include "libcore/retention/replaced_archives.h"
 #include "libcore/stream/delete.h"
 #include "libcore/stream/erase_by_id.h"
 
@@ -514,6 +515,10 @@ int es_archives_forget(esdb *db, bool are_current, struct esdb_error *err) {
     const bool has_erasures = es_tombstones_have_erasures(tombstones);
     if (has_erasures && (has_erased || !are_current))
         rc = forget_in_reach(db, err);
+    if (has_erasures) {
+        const int replaced = es_replaced_archives_erase(db, tombstones, err);
+        rc = rc < 0 ? rc : replaced;
+    }
     if (rc == 0)
         rc = es_pass_on(err, resumed, &why);
     if (rc == 0)

@@ -26,13 +26,43 @@ change_owner() {
         change_owner "$more"
         cp $archive damaged
         run -0 esdb-verify -q --repair --from-backup backup
-        assert_output --partial 'erasures do not reach this file'
+        assert_output --partial 'moved it to quarantine/archive-'
         assert_equal "$(esdb-read visits --with-archive --count)" 5
-        cmp damaged "$archive".replaced-*
+        tail -c +513 "$ESDB_STORE"/quarantine/archive-* | cmp damaged -
         assert_silent esdb-doctor -q --deep
         assert_silent esdb-backup -q --copy backup
-        rm -f "$archive".replaced-*
+        run -0 esdb-verify --restore-quarantined
+        assert_output --regexp 'quarantine/archive-[0-9]+: .* bytes \(a damaged archive that was replaced\)'
+        rm "$ESDB_STORE"/quarantine/archive-*
     done
+}
+
+# Leaves a replaced archive in the quarantine, and one where version 1.5 left it.
+replace_archive() {
+    esdb-scavenge -q --keep 2 --no-require-snapshot --archive visits
+    esdb-backup -q --copy backup
+    change_owner
+    cp $archive "$archive.replaced-1700000000000000"
+    esdb-verify -q --repair --from-backup backup
+}
+
+replaced() { find "$ESDB_STORE" -name 'archive-*' -o -name '*.replaced-*' | wc -l; }
+
+@test "replaced archives go when one of their events is erased, and not before" {
+    replace_archive
+    esdb-scavenge -q --erase "$(esdb-read visits --reverse -n 1 | jq -r .event_id)"
+    assert_equal "$(replaced)" 2
+    assert_silent esdb-scavenge -q --strict --erase "$(esdb-read visits -n 1 | jq -r .event_id)"
+    assert_equal "$(replaced)" 0
+    assert_equal "$(esdb-read visits --count)" 3
+}
+
+@test "replaced archives go with their stream, and so does its name" {
+    replace_archive
+    esdb-stream delete --hard --confirm visits visits
+    esdb-scavenge -q
+    assert_equal "$(replaced)" 0
+    assert_not_exists "${archive%/*}"
 }
 
 @test "a repair leaves an intact archive of another store in its place" {
