@@ -135,14 +135,14 @@ static int erase_selected(esdb *db, const struct cmd_scavenge_request *q, esdb_a
     int rc = es_erasing_find(&x, db, &selection, named, &err);
     if (rc == 0 && !q->dry_run) {
         rc = es_erasing_apply(&x, db, &selection, fmt_text(q->reason ? q->reason : ""), &q->consent, &err);
-        *compacts = rc == 0 || x.erased > 0;
+        *compacts = rc == 0 || x.erased > 0 || x.given_up > 0;
     }
     for (size_t i = 0; i < (q->dry_run ? x.count : x.erased); i++)
         cmd_show_selected(q, &x.events[i]);
     if (rc == 0 && q->dry_run)
         rc = es_erasing_preview(&x, db, &selection, fmt_text(NULL), &q->consent, &err);
     int status = rc < 0 && rc != ESDB_EINCOMPLETE ? cmd_report(rc, &err) : report_search(db, q, rc < 0 ? &err : &x.gap);
-    if (status == 0 && x.count == 0) {
+    if (status == 0 && x.count == 0 && x.given_up == 0) {
         cmd_message("no event matches");
         status = ES_EXIT_NOT_FOUND;
     }

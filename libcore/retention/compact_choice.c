@@ -41,6 +41,8 @@ static int system_fate(struct es_compaction *c, const struct fmt_event *e) {
         return ES_BLANK;
     if (c->superseded.empties_last && e->version == c->superseded.before)
         return ES_BLANK;
+    if (es_deleted_kinds_include(&c->deleted_kinds, e))
+        return ES_BLANK;
     rc = es_copy_is_stale(&c->copies, e, &is_stale, &c->problem);
     if (rc < 0)
         return rc;
@@ -138,16 +140,17 @@ static int erased_change(struct es_compaction *c, struct es_view *v, struct esdb
     return rc;
 }
 
-/* Sets *out if the segment contains copies of erased events. */
+/* Sets *out if the segment contains copies of erased events, or snapshots of a deleted kind. */
 static int copies_change(struct es_compaction *c, struct es_view *v, struct esdb_text name,
                          const struct es_stream_slot *s, bool *out, struct esdb_error *err) {
     int rc = 0;
-    if (c->tombstones->count == 0 || !es_copies_are_in(name))
+    if ((c->tombstones->count == 0 && c->deleted_kinds.deletions.len == 0) || !es_copies_are_in(name))
         return 0;
     for (uint32_t nth = 0; rc == 0 && !*out && nth < s->count; nth++) {
         struct fmt_event e;
         rc = read_nth(c, v, s, nth, &e, err);
-        if (rc == 0)
+        *out = rc == 0 && es_deleted_kinds_include(&c->deleted_kinds, &e);
+        if (rc == 0 && !*out)
             rc = es_copy_is_stale(&c->copies, &e, out, err);
     }
     return rc == ESDB_END || rc == ESDB_ECORRUPT ? 0 : rc;

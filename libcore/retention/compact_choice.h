@@ -9,6 +9,7 @@
 #include "libcore/query/copies.h"
 #include "libcore/retention/compact_system_streams.h"
 #include "libcore/retention/replaced_truncations.h"
+#include "libcore/snapshot/deleted_kinds.h"
 #include "libcore/stream/late_events.h"
 
 enum es_fate { ES_KEEP, ES_BLANK /* keep only stream, version and time */, ES_REMOVE };
@@ -37,6 +38,7 @@ struct es_compaction {
     struct es_superseded superseded;
     struct es_replaced_truncations replaced;
     struct es_copies copies;
+    struct es_deleted_kinds deleted_kinds;
     struct es_late_streams late;
     struct es_window window;
     struct esdb_compaction *out;

@@ -10,6 +10,7 @@
 #include "libcore/archive/archive_inherited.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/archive_presence.h"
+#include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/copy_source.h"
@@ -20,9 +21,11 @@
 #include "libcore/retention/erase_ids.h"
 #include "libcore/retention/erase_progress.h"
 #include "libcore/retention/erase_snapshots.h"
+#include "libcore/retention/erase_states.h"
 #include "libcore/retention/only_copies.h"
 #include "libcore/retention/saved_projections.h"
 #include "libcore/stream/erase_by_id.h"
+#include "libcore/stream/origin.h"
 
 struct search {
     struct es_erasing *x;
@@ -31,7 +34,8 @@ struct search {
     esdb_archive *by_policy;         /* a chain */
     struct es_stream_filter streams; /* that are selected */
     esdb_upcaster *upcaster;         /* NULL: events are taken as they are stored */
-    uint64_t left_out;               /* with it: the position of a match that is not in x->events; UINT64_MAX: none */
+    const struct esdb_query *query;  /* with it */
+    struct es_buffer failures;       /* likewise: struct esdb_event with the positions of those that cannot be upcast */
     struct es_id_search by_id;       /* only in a search by id */
     int (*take)(struct search *s, const struct esdb_event *e, struct esdb_error *err);
 };
@@ -54,14 +58,22 @@ static int add(struct search *s, const struct esdb_event *e, struct esdb_error *
     return 0;
 }
 
+/* Takes an event, or notes one that cannot be upcast. Returns any other result. */
+static int take_result(struct search *s, int rc, const struct esdb_event *e, struct esdb_error *why) {
+    if (rc != ESDB_EINVALID || !s->upcaster)
+        return rc == 0 ? s->take(s, e, why) : rc;
+    const struct esdb_event failure = {.position = why->offset};
+    *why = (struct esdb_error){0};
+    return es_buffer_add(&s->failures, &failure, sizeof failure) < 0 ? es_fail(why, -ENOMEM, "the events to erase") : 0;
+}
+
 static int find_logged(struct search *s, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_event e;
     esdb_cursor *c = NULL;
     int rc = esdb_cursor_resume(s->db, q, NULL, 0, &c, err);
     while (rc == 0) {
         rc = s->upcaster ? esdb_upcaster_read(s->upcaster, c, &e, err) : esdb_cursor_next(c, &e, err);
-        if (rc == 0)
-            rc = s->take(s, &e, err);
+        rc = take_result(s, rc, &e, err);
     }
     esdb_cursor_close(c);
     return rc < 0 ? rc : 0;
@@ -78,8 +90,7 @@ static int find_archived(struct search *s, esdb_archive *a, const struct esdb_qu
     int rc = esdb_archive_cursor_open(a, q, &c, &why);
     while (rc == 0) {
         rc = s->upcaster ? esdb_upcaster_next(s->upcaster, next_archived, c, &e, &why) : next_archived(c, &e, &why);
-        if (rc == 0)
-            rc = s->take(s, &e, &why);
+        rc = take_result(s, rc, &e, &why);
     }
     esdb_archive_cursor_close(c);
     if (rc == ESDB_EHISTORY) /* their versions mean other events here */
@@ -127,87 +138,85 @@ static int by_position(const void *a, const void *b) {
 /* Until compaction, the log has archived events too. */
 static void sort(struct es_erasing *x) {
     const size_t found = x->list.len / sizeof *x->events;
+    x->count = 0;
     x->events = (struct esdb_event *)(void *)x->list.at;
     if (found > 0)
         qsort(x->events, found, sizeof *x->events, by_position);
     for (size_t i = 0; i < found; i++)
         if (x->count == 0 || x->events[i].position != x->events[x->count - 1].position)
             x->events[x->count++] = x->events[i];
+    x->list.len = x->count * sizeof *x->events;
 }
+
+static int list_versions(struct es_erasing *x, const esdb *db, struct esdb_error *err) {
+    for (ES_EACH(esdb_event, e, x->list))
+        es_coverage_put(&x->versions, es_origin_name(db->settings.user.store_id, e->stream_id), e->version, e->version);
+    return es_coverage_join(&x->versions, err);
+}
+
+/* ---- events that match after upcasting ---- */
 
 static bool selects_type(const struct esdb_query *q, struct esdb_text type) {
     for (size_t i = 0; i < q->type_count; i++)
         if (esdb_pattern_match(q->types[i], type))
             return true;
-    return false;
+    return q->type_count == 0;
 }
 
-static void warn_if_left_out(const struct esdb_query *q, const struct esdb_schema *def) {
-    for (size_t i = 0; i < def->former_type_count; i++) {
-        const struct esdb_text former = def->former_types[i];
-        if (selects_type(q, def->event_type) && !selects_type(q, former))
-            es_warn(ES_WARN_INCOMPLETE_ERASURE,
-                    "events stored as %.*s, a former type of %.*s, are not selected; add it with --type",
-                    (int)former.len, former.at, (int)def->event_type.len, def->event_type.at);
-    }
-}
-
-/* Filters see events as stored. Unreadable schemas must not prevent an erasure. */
-static void warn_of_former_types(esdb *db, const struct esdb_query *q) {
-    struct esdb_error why = {0};
-    esdb_schemas *schemas;
-    if (esdb_schemas_open(db, UINT64_MAX, &schemas, &why) < 0) {
-        es_warn(ES_WARN_INCOMPLETE_ERASURE, "cannot look for former types: %s", why.text);
-        return;
-    }
-    for (size_t i = 0; esdb_schemas_at(schemas, i); i++)
-        warn_if_left_out(q, esdb_schemas_at(schemas, i));
-    esdb_schemas_close(schemas);
-}
-
-static bool has_upcast_steps(esdb *db, const struct esdb_query *q) {
+static bool may_upcast(esdb *db, const struct esdb_query *q) {
     const struct esdb_schema *def;
     esdb_schemas *schemas;
     bool found = false;
     if (esdb_schemas_open(db, UINT64_MAX, &schemas, NULL) < 0)
-        return true; /* the upcaster then says why */
+        return true; /* the upcaster then fails too */
     for (size_t i = 0; !found && (def = esdb_schemas_at(schemas, i)); i++)
-        found = def->version > 1 && (q->type_count == 0 || selects_type(q, def->event_type));
+        found = (def->version > 1 || def->former_type_count > 0) && selects_type(q, def->event_type);
     esdb_schemas_close(schemas);
     return found;
 }
 
-static int note_if_left_out(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
-    bool is_gone = false;
-    if (s->left_out != UINT64_MAX || (s->x->count > 0 && bsearch(e, s->x->events, s->x->count, sizeof *e, by_position)))
-        return 0;
-    const int rc = es_version_is_gone(s->db, e->stream_id, e->version, &is_gone, err);
-    if (rc == 0 && !is_gone)
-        s->left_out = e->position;
-    return rc;
+/* An upcaster gives the events of all names of a type. But a former name must not erase the events that have the present one. */
+static int add_upcast(struct search *s, const struct esdb_event *e, struct esdb_error *err) {
+    return selects_type(s->query, e->event_type) ? add(s, e, err) : 0;
 }
 
-/* An upcast may move a field, so the search is repeated with upcast events. Nothing more is erased for that. */
-static void warn_of_former_paths(struct search s, struct esdb_query q) {
+/* Returns the position of an event that could not be upcast, and is not erased anyway, or UINT64_MAX. */
+static uint64_t find_undecided(const struct search *s) {
+    for (ES_EACH(esdb_event, e, s->failures))
+        if (s->x->count == 0 || !bsearch(e, s->x->events, s->x->count, sizeof *e, by_position))
+            return e->position;
+    return UINT64_MAX;
+}
+
+/* A step may have moved a field or renamed the type. A failure must not prevent the erasure of what was found, and its text may quote
+ * an event. */
+static int find_upcast(struct search s, struct esdb_query q, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct esdb_query stored;
     q.flags |= ESDB_UPCAST;
-    s.take = note_if_left_out;
-    s.left_out = UINT64_MAX;
+    s.query = &q;
+    s.take = add_upcast;
     int rc = esdb_upcaster_open(s.db, &q, &stored, &s.upcaster, &why);
     if (rc == 0)
         rc = find_logged(&s, &stored, &why);
     if (rc == 0)
         rc = find_in_archives(&s, &stored, &why);
     esdb_upcaster_close(s.upcaster);
-    if (s.left_out != UINT64_MAX)
-        es_warn(ES_WARN_INCOMPLETE_ERASURE,
-                "events that match only after upcasting are not selected, such as the one at position %" PRIu64
-                "; repeat this command with the fields and types as they are stored",
-                s.left_out);
-    else if (rc < 0) /* its text may quote an event */
-        es_warn(ES_WARN_INCOMPLETE_ERASURE,
-                "cannot tell whether more events match after upcasting; esdb-read --upcast says why");
+    sort(s.x);
+    const uint64_t undecided = find_undecided(&s);
+    es_buffer_release(&s.failures);
+    if (es_is_shortage(rc))
+        return es_pass_on(err, rc, &why);
+    if (undecided != UINT64_MAX)
+        (void)es_failure(ES_WARN_INCOMPLETE_ERASURE,
+                         "the event at position %" PRIu64
+                         " cannot be upcast, so it was tested only as it is stored; esdb-read "
+                         "--upcast says why",
+                         undecided);
+    else if (rc < 0)
+        (void)es_failure(ES_WARN_INCOMPLETE_ERASURE,
+                         "cannot tell whether more events match after upcasting; esdb-read --upcast says why");
+    return 0;
 }
 
 /* ---- what the search cannot reach ---- */
@@ -344,6 +353,8 @@ static int ask(const struct es_erasing *x, esdb *db, const struct es_erasure_req
             es_state_guard_ask(guard, e->stream_id, &(struct es_erased_event){e->version, e->epoch_us, 0});
         is_new |= !r;
     }
+    for (ES_EACH(es_saved_state, state, x->states))
+        es_state_guard_note_text(guard, *state);
     if (repeated && !is_new)
         es_state_guard_recall(guard, repeated->choice);
     es_erasure_records_release(&records);
@@ -422,7 +433,7 @@ static int warn_of_needs(const struct es_erasing *x, esdb *db, struct esdb_error
     return rc;
 }
 
-int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
+int es_erasing_preview(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
                        const struct esdb_consent *consent, struct esdb_error *err) {
     struct es_state_guard guard;
     int rc = es_state_guard_open(&guard, db, consent, err);
@@ -430,6 +441,8 @@ int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_q
         rc = ask(x, db, &(struct es_erasure_request){.selection = q, .source = source}, &guard, err);
     if (rc == 0)
         rc = warn_of_needs(x, db, err);
+    if (rc == 0)
+        rc = es_erasing_give_up_states(x, db, &guard, true, err);
     es_state_guard_close(&guard);
     return rc;
 }
@@ -442,8 +455,6 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
     struct esdb_query hidden_too = *q;
     struct search s = {.x = x, .db = db, .other = other, .take = add};
     hidden_too.flags |= ES_WITH_HIDDEN;
-    if (q->type_count > 0)
-        warn_of_former_types(db, q);
     int rc = es_erasure_catch_up(db, err);
     if (rc == 0)
         rc = es_archive_note_inherited(db, err);
@@ -459,8 +470,12 @@ int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, 
         rc = find_in_archives(&s, &hidden_too, err);
     if (rc == 0)
         sort(x);
-    if (rc == 0 && esdb_query_has_filter(q) && has_upcast_steps(db, q))
-        warn_of_former_paths(s, hidden_too);
+    if (rc == 0 && esdb_query_has_filter(q) && may_upcast(db, q))
+        rc = find_upcast(s, hidden_too, err);
+    if (rc == 0)
+        rc = list_versions(x, db, err);
+    if (rc == 0)
+        rc = es_erasing_find_states(x, db, q, err);
     if (rc == 0)
         rc = check_archives(&s, err);
     if (rc == 0 && x->gap.code == 0) {
@@ -498,6 +513,8 @@ int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q,
         rc = ask(x, db, &request, &guard, err);
     request.choice = es_buffer_text(&guard.choice);
     if (rc == 0)
+        rc = es_erasing_give_up_states(x, db, &guard, false, err);
+    if (rc == 0)
         rc = apply(x, db, &request, err);
     es_state_guard_close(&guard);
     return rc;
@@ -505,6 +522,8 @@ int es_erasing_apply(struct es_erasing *x, esdb *db, const struct esdb_query *q,
 
 void es_erasing_release(struct es_erasing *x) {
     es_buffer_release(&x->list);
+    es_coverage_release(&x->versions);
+    es_buffer_release(&x->states);
     es_pool_release(&x->texts);
     es_archive_pass_release(&x->pass);
 }

@@ -14,12 +14,17 @@ struct es_erasing {
     size_t erased;         /* so many of them, from the first on */
     struct esdb_error gap; /* why there may be more; code 0: there are not */
     struct es_archive_pass pass;
+    struct es_coverage versions; /* of the events, by the hashes of their streams */
+    struct es_buffer states; /* struct es_saved_state: those that would keep a text of the filters (erase_states.h) */
+    bool has_old_states;     /* such a text is in copies of states that only await a compaction */
+    size_t given_up;         /* so many of `states` were discarded */
     struct es_buffer list;
     struct es_pool texts;
 };
 
 /* Finds the selected events, deleted and truncated ones too, in the log, in the store's own archives, in the directories of its
- * archive policies, and in `other`, which may be NULL. Erases nothing. */
+ * archive policies, and in `other`, which may be NULL. An event is selected if it passes the filters as it is stored, or after
+ * upcasting. Erases nothing. */
 int es_erasing_find(struct es_erasing *x, esdb *db, const struct esdb_query *q, esdb_archive *other,
                     struct esdb_error *err);
 
@@ -30,7 +35,7 @@ int es_erasing_find_id(struct es_erasing *x, esdb *db, struct esdb_text id, stru
 
 /* For a dry run: refuses as the erasure would (only_copies.h), or names the saved states that it would give up. q == NULL: the
  * events were found by their ids and `source`. */
-int es_erasing_preview(const struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
+int es_erasing_preview(struct es_erasing *x, esdb *db, const struct esdb_query *q, struct esdb_text source,
                        const struct esdb_consent *consent, struct esdb_error *err);
 
 /* Before an erasure by ids, whose archives are in db->archives: asks the guard about its events, and checks it. */

@@ -6,9 +6,11 @@
 #include <sys/param.h>
 
 #include "libcore/archive/archive_cluster.h"
+#include "libcore/base/each.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/stream_names.h"
+#include "libcore/query/kept_states.h"
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/snapshot.h"
 #include "libcore/stream/origin.h"
@@ -18,9 +20,10 @@
 struct survey {
     esdb *db;
     const struct es_coverage *archived;
-    struct es_coverage selected;
-    struct es_buffer names; /* of the first streams that have such a snapshot */
-    size_t unnamed;         /* the others */
+    const struct es_coverage *selected;
+    const struct es_buffer *states; /* struct es_saved_state: the user decides on the streams of these */
+    struct es_buffer names;         /* of the first streams that have such a snapshot */
+    size_t unnamed;                 /* the others */
     struct esdb_error *err;
 };
 
@@ -51,7 +54,7 @@ static int check_snapshot(void *context, const struct esdb_event *record) {
     struct stream_survey *s = context;
     struct fmt_snapshot snapshot;
     if (!es_snapshot_decode(record, &snapshot) || snapshot.deletes ||
-        es_coverage_overlaps(&s->survey->selected, s->hash, 0, snapshot.version))
+        es_coverage_overlaps(s->survey->selected, s->hash, 0, snapshot.version))
         return 0;
     if (snapshot.from != s->checked_from)
         s->checked_from = s->checked_before = snapshot.from;
@@ -76,6 +79,13 @@ static int check_stream(struct survey *survey, struct esdb_text records, struct 
     return rc;
 }
 
+static bool is_decided(const struct survey *s, struct esdb_text stream) {
+    for (ES_EACH(es_saved_state, state, *s->states))
+        if (fmt_text_equal(state->stream, stream))
+            return true;
+    return false;
+}
+
 static int check_streams(struct survey *s, const struct esdb_query *q) {
     struct es_stream_filter scope;
     struct esdb_text *names = NULL;
@@ -86,7 +96,7 @@ static int check_streams(struct survey *s, const struct esdb_query *q) {
     rc = es_readable_stream_names(s->db, FMT_TEXT(FMT_SNAPSHOT_PREFIX), &names, &count, s->err);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         const struct esdb_text stream = fmt_name_after(names[i], FMT_SNAPSHOT_PREFIX);
-        if (es_stream_filter_wants(&scope, stream))
+        if (es_stream_filter_wants(&scope, stream) && !is_decided(s, stream))
             rc = check_stream(s, names[i], stream);
     }
     free(names);
@@ -96,12 +106,9 @@ static int check_streams(struct survey *s, const struct esdb_query *q) {
 
 void es_erasing_warn_of_snapshots(const struct es_erasing *x, esdb *db, const struct esdb_query *q) {
     struct esdb_error why = {0};
-    struct survey s = {.db = db, .archived = &x->pass.listed, .err = &why};
-    for (const struct esdb_event *e = x->events; e && e < x->events + x->count; e++)
-        es_coverage_put(&s.selected, es_origin_name(db->settings.user.store_id, e->stream_id), e->version, e->version);
-    int rc = es_coverage_join(&s.selected, &why);
-    if (rc == 0)
-        rc = check_streams(&s, q);
+    struct survey s = {
+        .db = db, .archived = &x->pass.listed, .selected = &x->versions, .states = &x->states, .err = &why};
+    int rc = check_streams(&s, q);
     if (s.unnamed > 0)
         es_buffer_printf(&s.names, " and %zu more", s.unnamed);
     if (rc == 0 && s.names.failed)
@@ -115,5 +122,4 @@ void es_erasing_warn_of_snapshots(const struct es_erasing *x, esdb *db, const st
                 "esdb-stream delete --hard and then esdb-scavenge. To keep the stream, see esdb-scavenge(1)",
                 (int)s.names.len, s.names.chars);
     es_buffer_release(&s.names);
-    es_coverage_release(&s.selected);
 }

@@ -7,8 +7,8 @@
 
 #include "libcore/retention/erase_selected.h"
 
-/* Warns if streams of `q` have such snapshots, deleted ones included, apart from those that go with x->events. Call it after a
- * search that has reached all archives. A failure gives a warning too, because it must not prevent the erasure. */
+/* Warns if streams of `q` have such snapshots, deleted ones included, apart from those that go with x->events, and the
+ * streams of x->states. Call it after a search that has reached all archives. A failure gives a warning too, because it must not prevent the erasure. */
 void es_erasing_warn_of_snapshots(const struct es_erasing *x, esdb *db, const struct esdb_query *q);
 
 #endif

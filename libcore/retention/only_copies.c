@@ -24,6 +24,7 @@
 struct state_at_risk {
     struct es_saved_state state;
     bool is_kept, lacks_only_archives;
+    bool has_text; /* no erased event would take it along, but it contains a text that the filters name */
 };
 
 /* ---- names ---- */
@@ -74,7 +75,7 @@ static bool has_names(const struct es_state_guard *g) {
     return fmt_text_begins(es_buffer_text(&g->choice), "[");
 }
 
-static bool is_chosen(const struct es_state_guard *g, struct es_saved_state state) {
+bool es_state_guard_keeps(const struct es_state_guard *g, struct es_saved_state state) {
     struct fmt_json_walk w;
     struct esdb_text name;
     if (!has_names(g))
@@ -97,11 +98,11 @@ static void note_at_risk(void *context, const struct es_need *need) {
     if (q->deleted.len > 0 && fmt_text_equal(added.state.stream, q->deleted))
         return;
     for (ES_EACH(state_at_risk, known, g->at_risk))
-        if (fmt_text_equal(known->state.stream, added.state.stream) &&
+        if (!known->has_text && fmt_text_equal(known->state.stream, added.state.stream) &&
             fmt_text_equal(known->state.name, added.state.name) &&
             known->state.is_aggregate == added.state.is_aggregate)
             return;
-    added.is_kept = is_chosen(g, added.state);
+    added.is_kept = es_state_guard_keeps(g, added.state);
     if (es_pool_keep(&g->texts, &added.state.stream) < 0 || es_pool_keep(&g->texts, &added.state.name) < 0 ||
         es_buffer_add(&g->at_risk, &added, sizeof added) < 0)
         es_fail(&g->doubt, -ENOMEM, "saved states");
@@ -118,6 +119,12 @@ void es_state_guard_ask(struct es_state_guard *g, struct esdb_text stream, const
     es_audience_swap(user);
     if (has_names(g) &&
         (es_pool_keep(&g->texts, &stream) < 0 || es_buffer_add(&g->streams, &stream, sizeof stream) < 0))
+        es_fail(&g->doubt, -ENOMEM, "saved states");
+}
+
+void es_state_guard_note_text(struct es_state_guard *g, struct es_saved_state state) {
+    const struct state_at_risk added = {.state = state, .has_text = true};
+    if (es_buffer_add(&g->at_risk, &added, sizeof added) < 0)
         es_fail(&g->doubt, -ENOMEM, "saved states");
 }
 
@@ -179,9 +186,17 @@ static int refuse(const char *lost, size_t count, size_t unreached, struct esdb_
         unreached < count ? "would" : "may", lost, cause);
 }
 
+/* `count` states are at risk, of which with_text contain a text of the filters. The others would lose their only copy. */
+static int refuse_text(const char *lost, size_t count, size_t with_text, struct esdb_error *err) {
+    return es_fail(err, ESDB_ENEEDED,
+                   "nothing was changed: a text of the filters would stay in %s%s. If a state may stay as it is, "
+                   "--keep-state=NAME keeps it, and --keep-state keeps all; --no-require-snapshot gives up the others",
+                   with_text < count ? "some of these states, and the others would lose their only copy: " : "", lost);
+}
+
 int es_state_guard_check(struct es_state_guard *g, struct esdb_error *err) {
     struct es_name_list lost = {0};
-    size_t count = 0, unreached = 0;
+    size_t count = 0, unreached = 0, with_text = 0;
     int rc = 0;
     if (g->doubt.code != 0 && !g->may_give_up)
         return es_fail(err, es_is_shortage(g->doubt.code) ? g->doubt.code : ESDB_ENEEDED,
@@ -189,14 +204,19 @@ int es_state_guard_check(struct es_state_guard *g, struct esdb_error *err) {
                        "--no-require-snapshot accepts: %s",
                        g->doubt.text);
     for (ES_EACH(state_at_risk, s, g->at_risk)) {
-        if (!s->is_kept)
-            es_name_list_add_state(&lost, s->state);
-        count += !s->is_kept;
-        unreached += !s->is_kept && s->lacks_only_archives;
+        if (s->has_text ? es_state_guard_keeps(g, s->state) : s->is_kept)
+            continue;
+        es_name_list_add_state(&lost, s->state);
+        count++;
+        unreached += s->lacks_only_archives;
+        with_text += s->has_text;
     }
-    if (count > 0)
-        rc = g->may_give_up ? check_names(g, es_name_list_end(&lost), err)
-                            : refuse(es_name_list_end(&lost), count, unreached, err);
+    if (count > 0 && g->may_give_up)
+        rc = check_names(g, es_name_list_end(&lost), err);
+    else if (with_text > 0)
+        rc = refuse_text(es_name_list_end(&lost), count, with_text, err);
+    else if (count > 0)
+        rc = refuse(es_name_list_end(&lost), count, unreached, err);
     es_buffer_release(&lost.text);
     return rc;
 }

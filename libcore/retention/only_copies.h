@@ -34,6 +34,11 @@ static inline bool es_state_guard_has_work(const struct es_state_guard *g) {
 /* Notes the states that cannot be computed again without an event. event == NULL: without the whole stream. */
 void es_state_guard_ask(struct es_state_guard *g, struct esdb_text stream, const struct es_erased_event *event);
 
+/* Notes a state that would outlast the erasure with a text of its filters (erase_states.h). The caller discards it unless it is
+ * kept. The texts of the state are borrowed. */
+void es_state_guard_note_text(struct es_state_guard *g, struct es_saved_state state);
+bool es_state_guard_keeps(const struct es_state_guard *g, struct es_saved_state state);
+
 /* ESDB_ENEEDED: one of those is neither kept nor given up. ESDB_EUSAGE: one would be given up, and a name seems misspelt. */
 int es_state_guard_check(struct es_state_guard *g, struct esdb_error *err);
 

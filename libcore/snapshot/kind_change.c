@@ -21,6 +21,8 @@ struct change {
     esdb *db;
     struct esdb_text deleted_kind; /* at == NULL: discarded kinds are noted instead */
     bool spares_newest;
+    const struct es_snapshot_kind
+        *only; /* this kind is deleted even if none of its snapshots counts any more; may be NULL */
     struct es_snapshot_kinds kinds;
     esdb_batch *batch;
     size_t changed_streams, spared_streams;
@@ -112,8 +114,10 @@ static int add_stream(struct change *c, struct esdb_text records, struct counts 
         rc = must_spare(c, stream, &is_spared, err);
     if (is_spared && streams->spared++ + c->spared_streams == 0)
         snprintf(c->first_spared, sizeof c->first_spared, "%.*s", (int)stream.len, stream.at);
+    if (rc == 0 && c->only)
+        rc = add_record(c, records, c->only, err);
     for (ES_EACH(es_snapshot_kind, kind, c->kinds.list))
-        if (rc == 0 && !is_spared && needs_record(c, kind))
+        if (rc == 0 && !c->only && !is_spared && needs_record(c, kind))
             rc = add_record(c, records, kind, err);
     if (rc != 0 || esdb_batch_count(c->batch) == count)
         return rc;
@@ -204,6 +208,17 @@ int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_te
     if (streams)
         *streams = c.changed_streams;
     return rc == 0 && c.spared_streams > 0 ? tell_of_spared(&c, err) : rc;
+}
+
+int es_snapshots_delete_state(esdb *db, struct es_saved_state state, struct esdb_error *err) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text records = fmt_name_join(room, FMT_SNAPSHOT_PREFIX, state.stream);
+    const struct es_snapshot_kind kind = {.fold = state.name, .is_aggregate = state.is_aggregate};
+    struct change c = {
+        .db = db, .deleted_kind = es_snapshot_name_of(&kind), .only = &kind, .kinds = {.db = db, .as_of = UINT64_MAX}};
+    const int rc = write_frame(&c, &records, 1, err);
+    es_snapshot_kinds_release(&c.kinds);
+    return rc;
 }
 
 /* ---- what erasures have discarded ---- */

@@ -336,8 +336,10 @@ asks_for_times() {
     tool esdb-backup restore -q --to 2020-01-01 backup new
 }
 
-@test "incomplete-erasure: the type had another name before" {
-    esdb-schema register -q T --version 1 --renamed-from Former
-    renew() { given 1; }
-    tool_and_address esdb-scavenge -q --erase-selected s -t T
+@test "incomplete-erasure: an event cannot be upcast" {
+    KIND=failure
+    given '"text"'
+    esdb-schema register -q T --version 2 --step-jq '1=.data = {n: .data.n}'
+    renew() { given '{"n":1}'; }
+    tool_and_address esdb-scavenge -q --erase-selected s --match '{"data":{"n":1}}'
 }

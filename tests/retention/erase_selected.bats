@@ -49,13 +49,15 @@ teardown() {
     run -2 esdb-scavenge --erase same -t B
 }
 
-@test "a warning names the former types that are left out" {
-    esdb-schema register R --version 1 --renamed-from A --renamed-from B
-    run -4 esdb-scavenge --erase-selected p-live -t R
-    assert_output --partial 'stored as A, a former type of R'
-    assert_output --partial 'stored as B, a former type of R'
-    run -0 esdb-scavenge --erase-selected p-live -t R -t A -t 'B*'
-    refute_output --partial former
+@test "the present name of a type also erases the events of its former names, but not the other way round" {
+    esdb-schema register R --version 1 --renamed-from A
+    esdb-append -q -t R --no-data p-live
+    run -0 esdb-scavenge --erase-selected --dry-run --json p-live -t A
+    local former=${#lines[@]}
+    refute_output --partial '"R"'
+    run -0 esdb-scavenge --erase-selected --json --no-compact p-live -t R
+    assert_equal "${#lines[@]}" $((former + 1))
+    assert_equal "$(esdb-read p-live --upcast -t R --count)" 0
 }
 
 # expired_order STREAM [OPTION...]: only a snapshot, or an archive, has the address in the first event.

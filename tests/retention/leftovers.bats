@@ -70,15 +70,26 @@ keep() { esdb-scavenge -q --no-require-snapshot --keep "$@" u; }
     assert_empty_stdout esdb-scavenge -q
 }
 
-@test "an erasure by a filter warns of events that match only after upcasting, also in archives" {
+@test "an erasure by a filter takes the events that match only after upcasting, also in archives" {
     esdb-schema register A --version 2 --step-jq 1='.data = {email: .data.mail}' >/dev/null
     echo '{"stream_id":"u","event_type":"A","data":{"email":"m1"},"metadata":{"schema_version":2}}' | esdb-append -q
-    run -0 esdb-scavenge --erase-selected --dry-run u --match '{"data":{"email":"m1"}}'
-    assert_output --partial 'warning: events that match only after upcasting are not selected, such as the one at position 0'
+    run -0 esdb-scavenge --erase-selected --dry-run --json u --match '{"data":{"email":"m1"}}'
+    assert_equal "$(jq .version <<<"$output" | xargs)" '0 4'
     keep 2 --archive
-    run -0 esdb-scavenge --erase-selected -q u --match '{"data":{"email":"m1"}}'
-    assert_output --partial 'such as the one at position 0'
-    assert_empty_stdout esdb-scavenge --erase-selected -q u --match '{"data":{"mail":"m1"}}'
+    assert_silent esdb-scavenge --erase-selected -q u --match '{"data":{"email":"m1"}}'
+    assert_silent esdb-scavenge --erase-selected -q u --match '{"data":{"mail":"m2"}}'
+    assert_equal "$(esdb-read u | jq -r .event_id | xargs)" 'u-3 u-4'
+}
+
+@test "an event that cannot be upcast fails an erasure that does not take it, and the others go" {
+    esdb-append -q -t A --data-json '"text"' --event-id odd u
+    esdb-append -q -t A -d mail=m1 u
+    esdb-schema register A --version 2 --step-jq 1='.data = {email: .data.mail}' >/dev/null
+    run -9 esdb-scavenge --erase-selected -q u --match '{"data":{"email":"m1"}}'
+    assert_output --regexp 'the event at position 4 cannot be upcast.*\[incomplete-erasure\]'
+    assert_equal "$(esdb-read u --grep m1 --count)" 0
+    assert_silent esdb-scavenge --erase-selected -q u --match '{"data":{"email":"m2"}}' --no-warn incomplete-erasure
+    assert_silent esdb-scavenge --erase-selected -q u --id odd
 }
 
 @test "esdb-verify names the versions that a segment from after a scavenge lacks" {
