@@ -25,6 +25,7 @@ as_nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 @test "overlayfs: a follower of a lower-layer store sees the first append and all later ones" {
     mkdir none
     overlay none image
+    mkdir mounted/store # so that other users can read it
     esdb-init mounted/store
     events 3 a | esdb-append -q -S mounted/store
     "${as_nobody[@]}" test -r mounted/store/head || skip 'other users cannot come here'
