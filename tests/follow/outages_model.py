@@ -21,7 +21,7 @@ from itertools import pairwise
 NAME = 'mailer'
 STREAMS = ['order-a', 'order-b', 'order-c']
 BACKOFF_MAX_S = 0.01
-SLACK_S = 60  # for a busy machine. Without a maximum, the delay after the longest outage would be several times as long
+PATIENCE_S = 60  # for a busy machine. Without a maximum, the delay after the longest outage would be several times as long
 
 # It adds the number of each event and its reply to the file "attempts". A stream fails while the file "down.STREAM" exists.
 HANDLER = '''
@@ -54,8 +54,8 @@ def require(condition: object, complaint: str) -> None:
 class World:
     """A store with one subscription. Events are named by the number in their data."""
 
-    def __init__(self, seed: int, work: str, tools: str) -> None:
-        self.random, self.work = random.Random(seed), work
+    def __init__(self, seed: int, work: str, tools: str, slack_s: float) -> None:
+        self.random, self.work, self.slack_s = random.Random(seed), work, slack_s
         self.environment = os.environ | {'PATH': f'{tools}:{os.environ["PATH"]}', 'ESDB_STORE': 'store', 'ESDB_CONFIG': '/dev/null', 'no_proxy': '*'}
         self.children: list[subprocess.Popen] = []
         self.history: list[str] = []
@@ -72,7 +72,7 @@ class World:
         return self.children[-1]
 
     def finish(self, child: subprocess.Popen, status: int = 0, text: str = '') -> str:
-        output, _ = child.communicate(text, timeout=SLACK_S)
+        output, _ = child.communicate(text, timeout=PATIENCE_S)
         require(child.returncode == status, f'status {child.returncode} of {shlex.join(child.args)}')
         return output
 
@@ -99,7 +99,7 @@ class World:
     def unhandled(self) -> set[int]:
         return set(range(len(self.streams))) - set(self.replies('ok'))
 
-    def wait_until(self, is_ready: Callable[[], object], complaint: str, limit_s: float = SLACK_S) -> None:
+    def wait_until(self, is_ready: Callable[[], object], complaint: str, limit_s: float = PATIENCE_S) -> None:
         deadline = time.monotonic() + limit_s
         while not is_ready():
             require(time.monotonic() < deadline, complaint)
@@ -129,7 +129,7 @@ class World:
             require(consumer.poll() is None, f'a consumer has ended with status {consumer.returncode}')
             consumer.send_signal(how)
         for consumer in consumers:
-            consumer.communicate(timeout=SLACK_S)
+            consumer.communicate(timeout=PATIENCE_S)
             require(consumer.returncode in (0, -how), f'status {consumer.returncode} after {how.name}')  # it may have had no handler yet
 
     def outage_of_service(self) -> None:
@@ -145,7 +145,7 @@ class World:
             self.wait_until(lambda: 'failing' in self.info(), 'the failing event is not shown')
         self.end_outage(down)
         self.append(self.random.choice(STREAMS))
-        self.wait_until(lambda: not self.unhandled(), 'events still wait after the outage', BACKOFF_MAX_S + SLACK_S)
+        self.wait_until(lambda: not self.unhandled(), 'events still wait after the outage', BACKOFF_MAX_S + self.slack_s)
         self.stop(consumers, signal.SIGTERM)
 
     def run_once(self, status: int) -> None:
@@ -191,9 +191,9 @@ class World:
         require((info['lag'], info['parked_ever'], info.get('failing')) == (0, 0, None), f'it ends with {info}')
 
 
-def passes(seed: int, tools: str) -> bool:
+def passes(seed: int, tools: str, slack_s: float) -> bool:
     with tempfile.TemporaryDirectory(prefix='esdb-outages.') as work:
-        world = World(seed, work, tools)
+        world = World(seed, work, tools, slack_s)
         try:
             world.play()
             return True
@@ -213,8 +213,10 @@ def main() -> int:
     parser.add_argument('--tools', type=os.path.abspath, default='build/bin', help='the directory of the tools to test')
     parser.add_argument('--seed', type=int, default=int(os.environ.get('SEED') or 1), help='the first seed')
     parser.add_argument('--seeds', type=int, default=1, help='how many seeds to try')
+    parser.add_argument('--slack', type=float, default=PATIENCE_S,
+                        help='the seconds that handling the waiting events may take beyond --backoff-max; 1 suits a quiet machine')
     args = parser.parse_args()
-    passed = sum(passes(seed, args.tools) for seed in range(args.seed, args.seed + args.seeds))
+    passed = sum(passes(seed, args.tools, args.slack) for seed in range(args.seed, args.seed + args.seeds))
     print(f'{passed} seeds pass, {args.seeds - passed} fail')
     return 0 if passed == args.seeds else 1
 

@@ -71,7 +71,7 @@ looks_for_others() {
 
 # bats test_tags=connection
 @test "clients that wait for subscriptions sleep until they have an event" {
-    local n
+    local n before began looks
     add other Other
     start_server
     follow alone '/streams/alone'
@@ -81,6 +81,11 @@ looks_for_others() {
         CLIENTS+=($!)
     done
     wait_for 60 metric http_requests_waiting 11
+    before=$(looks) began=${EPOCHREALTIME/./}
+    for n in {1..100}; do add other Other; done
+    looks=$(($(looks) - before))
+    # The server reads up to 10 times for a commit. Each client also looks four times a second, for its leases, and then reads up to 25 times.
+    assert [ "$looks" -le $((100 * 10 + 10 * 25 * ((${EPOCHREALTIME/./} - began) / 250000 + 1))) ]
     add order-3 Placed
     wait "${CLIENTS[4]}"
     assert_equal "$(jq -r .stream_id out-3)" order-3

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# What the instance of a systemd unit stands for.
+# shellcheck disable=SC2016 # the dollar signs are those of a unit and of a script
+# What the instance of a systemd unit stands for, and what the units run.
 load ../lib/load
 load ../lib/http
 
@@ -183,4 +184,17 @@ units_by_the_manual() {
     restricted esdb-backup -q --copy backup
     assert_empty_stdout restricted esdb-doctor -q --deep --backup backup
     assert_equal "$(restricted esdb-read a --with-archive --count)" 5
+}
+
+@test "a server that needs an operator takes its socket along, and one that is restarted does not" {
+    local status command
+    command=$(sed -n "s/^ExecStopPost=-+//p" "$REPO/packaging/systemd/esdb-httpd@.service" | sed 's/\$\$/$/g; s/%i/shop/')
+    printf '#!/bin/sh\necho "$*"\n' | install -D /dev/stdin bin/systemctl
+    assert_equal "$(sed -n 's/^RestartPreventExitStatus=//p' "$REPO/packaging/systemd/esdb-httpd@.service")" '2 5 7'
+    for status in 2 5 7; do
+        assert_regex "$(EXIT_STATUS=$status PATH=$PWD/bin:$PATH sh -c "$command")" '^stop --no-block .* esdb-httpd@shop.socket$'
+    done
+    for status in 0 1 6 KILL ''; do
+        assert_equal "$(EXIT_STATUS=$status PATH=$PWD/bin:$PATH sh -c "$command")" ''
+    done
 }

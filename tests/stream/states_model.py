@@ -98,6 +98,7 @@ class World:
         self.serial = 0
         self.mark = None  # a position, and the model at that time
         self.history = []
+        self.scenarios = set()  # the rare situations that it has gone through
 
     def call(self, tool, *args, statuses=(0,), stdin='', is_step=True):
         result = subprocess.run([f'{self.tools}/{tool}', *args], input=stdin, capture_output=True, text=True, timeout=120,
@@ -373,7 +374,10 @@ class World:
         stream = stream or self.random.choice(STREAMS)
         if self.model.deleted[stream]:
             self.model.deleted[stream] = 0
-            self.check(self.call('esdb-stream', 'undelete', stream), [stream], self.unsaved())
+            result = self.call('esdb-stream', 'undelete', stream)
+            if 'projection total cannot go on' in result.stderr:
+                self.scenarios.add('undeletion-stops-projection')
+            self.check(result, [stream], self.unsaved())
 
     def erase(self):
         names = sorted(self.remaining())
@@ -421,6 +425,10 @@ class World:
             self.forget_if_vanished(stream, result.stderr)
         if '$sub:total' in result.stderr:
             self.give_up_removed()
+        if any(self.warning_about(saver, stream, result.stderr) for saver in self.savers for stream in STREAMS):
+            self.scenarios.add('restore-strands-snapshot')
+        if '$sub:total' not in result.stderr and any(b'$erased' in path.read_bytes() for path in pathlib.Path(restored).glob('log/*.log')):
+            self.scenarios.add('projection-passes-placeholder')
         self.check(result, excused=lacking | self.discarded | self.unsaved())
         self.check_files()
 
@@ -443,6 +451,8 @@ def try_seed(seed, work, args):
         world = World(seed, own, args.tools)
         try:
             world.play(args.steps)
+            if args.scenarios and world.scenarios:
+                print(f'seed {seed}:', *sorted(world.scenarios), flush=True)
             return None
         except (Fault, subprocess.TimeoutExpired) as fault:
             return '\n    '.join([f'FAILS with --seed {seed}: {str(fault).strip()}', *world.history])
@@ -454,6 +464,7 @@ def main():
     parser.add_argument('--seed', type=int, default=int(os.environ.get('SEED') or 1), help='the first seed')
     parser.add_argument('--seeds', type=int, default=1, help='how many seeds to try')
     parser.add_argument('--steps', type=int, default=25, help='the number of steps for each seed')
+    parser.add_argument('--scenarios', action='store_true', help='name the rare situations that each seed has gone through')
     args = parser.parse_args()
     os.environ['ESDB_LIBRARY'] = f'{args.tools}/../libesdb.so.0'
     failed = 0
