@@ -3,6 +3,7 @@
 #include "cmd/archive/archive_actions.h"
 #include "cmd/options/action.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/consistency.h"
 #include "format/system_streams.h"
 #include "libcore/options/argument_options.h"
 
@@ -202,6 +203,7 @@ int main(int argc, char **argv) {
         cmd_print_begin();
     }
     const bool deletes = r.action == DELETE && !r.dry_run;
+    cmd_set_needs_touch(r.action == READ); /* the other actions are about this node's files, or ask the leader */
     int status = cmd_open_store(r.action == RESTORE || (deletes && r.before) ? ESDB_APPEND : ESDB_READ, &db);
     if (status != 0)
         return cmd_finish(status);

@@ -5,6 +5,7 @@
 #include "cmd/fold/fold_fields.h"
 #include "cmd/fold/fold_run.h"
 #include "cmd/select/archive_option.h"
+#include "cmd/select/consistency.h"
 #include "cmd/select/excluded_day.h"
 #include "cmd/select/seen_option.h"
 #include "cmd/select/time_hints.h"
@@ -200,6 +201,7 @@ int main(int argc, char **argv) {
         cmd_select(&r.query, args.operands, args.count);
     check_selection(&r);
     cmd_seen_clear();
+    cmd_set_needs_touch(true); /* it prints a state even if it saves none */
     if ((status = cmd_open_store(r.save_every || r.name ? ESDB_APPEND : ESDB_READ, &db)) != 0 ||
         (status = cmd_select_as_of(db, &r.query)) != 0 || (status = cmd_seen_begin(db, &r.query)) != 0)
         return cmd_finish(status);

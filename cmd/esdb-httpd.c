@@ -33,6 +33,8 @@ static const struct es_option access_options[] = {
     {0, "read-only", NULL, .help = "refuse everything that would change a store"},
     {0, "insecure-no-tls", NULL, .help = "serve other hosts without TLS, as behind a proxy"},
     {0, "insecure-no-token", NULL, .help = "let anyone who can connect do everything", .other_names = "--no-auth"},
+    {0, "no-warn", "NAME", "with stale-node: accept tokens even on a node that is out of touch", ES_OPT_NO_WARN,
+     .flags = ES_REPEATS},
     {0},
 };
 static const struct es_option audit_options[] = {
@@ -86,6 +88,7 @@ static void take_options(struct http_options *o) {
     o->read_only = cmd_has("read-only");
     o->without_tls = cmd_has("insecure-no-tls");
     o->without_token = cmd_has("insecure-no-token");
+    o->accepts_old_grants = es_is_accepted(ES_WARN_STALE_NODE);
     o->verbose = cmd_has("verbose");
     o->access_log = cmd_text("access-log");
     o->stamps = cmd_has("stamp");

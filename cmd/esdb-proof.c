@@ -187,9 +187,11 @@ int main(int argc, char **argv) {
     int status = request.action == CHECK ? 0 : cmd_open_directory(modes[request.action], &db);
     if (status != 0)
         return cmd_finish(status);
-    if (request.action == VERIFY || request.action == PROVE)
+    if (request.action == VERIFY)
         cmd_warn_if_stale(db);
-    int rc = read_files(db, &err);
+    int rc = request.action == PROVE ? cmd_wait_in_touch(db, &err) : 0;
+    if (rc == 0)
+        rc = read_files(db, &err);
     if (rc == 0)
         rc = act(db, &err);
     if (rc == 0)

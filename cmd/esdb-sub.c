@@ -143,6 +143,8 @@ int main(int argc, char **argv) {
                    (r.action == PARKED && strcmp(operands[0], "list") != 0 && strcmp(operands[0], "show") != 0);
     if (r.action == CHECK || r.action == LAG)
         cmd_keep_own_limits();
+    if (r.action == CHECK) /* it asks a majority, and reports what it knows in any case */
+        cmd_set_needs_touch(false);
     int status = cmd_open_store(changes ? ESDB_APPEND : ESDB_READ, &db);
 
     if (status != 0)

@@ -6,6 +6,7 @@
 #include "cmd/process/notify.h"
 #include "cmd/process/served.h"
 #include "cmd/process/unit_instance.h"
+#include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
 #include "libcore/options/tools.h"
@@ -157,6 +158,15 @@ static void check_default_start(const struct tail *t) {
                     (unsigned long long)t->last);
 }
 
+/* Comes before the selection, since --link reads the store. */
+static void choose_waits(const struct tail *t) {
+    /* A client with other addresses would rather begin at one of those. */
+    if (cmd_tail_follows(t) && !cmd_client_variable("MAY_MOVE"))
+        cmd_wait_long();
+    else
+        cmd_wait_as_configured();
+}
+
 static void parse(struct tail *t, struct cmd_args *args) {
     bool has_lines = cmd_has("lines");
 
@@ -175,6 +185,7 @@ static void parse(struct tail *t, struct cmd_args *args) {
     if (has_lines && t->has_from)
         cmd_usage_error("-n and --from both say where to begin; to stop after N events, use --limit N");
     cmd_exec_options(t, args);
+    choose_waits(t);
     t->o.consume.partition = cmd_selection()->partition;
     t->o.consume.partitions = cmd_selection()->partitions;
     if (!t->name || cmd_selection_given(args->count)) {
@@ -255,17 +266,13 @@ int main(int argc, char **argv) {
     t.o.ignores_archives = cmd_has("no-archive");
     t.q.flags |= t.o.ignores_archives ? ESDB_NO_ARCHIVE : 0;
     es_audience()->follows = true;
-    if (cmd_tail_follows(&t) &&
-        !cmd_client_variable("MAY_MOVE")) /* such a client would rather begin at another address */
-        cmd_wait_long();
-    else
-        cmd_wait_as_configured();
     if (!t.heartbeat && !t.pull && !t.acks_by_stdin) /* these are meant for programs */
         cmd_print_for_people();
     if (t.executes && cmd_output_given())
         cmd_exec_format_begin(&t);
     else
         cmd_print_begin();
+    cmd_set_needs_touch(false); /* that wait comes once signals are caught */
     if (!cmd_store_is_remote() &&
         (status = cmd_open_store(t.name && !t.o.is_dry_run ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
@@ -279,10 +286,10 @@ int main(int argc, char **argv) {
         t.pipe = cmd_pipe_begin(cmd_tail_follows(&t) || t.o.consume.wait);
     if (!t.executes && !t.pipe)
         cmd_watch_stdout();
-    if (db)
-        status = t.name ? cmd_tail_named(db, &t) : cmd_tail_follow(db, &t);
-    else
+    if (!db)
         status = cmd_tail_remote(&t);
+    else if ((status = cmd_tail_await_node(db, &t)) == 0)
+        status = t.name ? cmd_tail_named(db, &t) : cmd_tail_follow(db, &t);
     cmd_leave_store(db);
     return conclude(&t, status != 0 ? status : cmd_link_stop_status());
 }

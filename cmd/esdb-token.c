@@ -40,6 +40,11 @@ static const struct es_option options[] = {
     ES_TABLE_OPTIONS("trust revocations"),
     {0},
 };
+static const struct es_option warning_options[] = {
+    {0, "no-warn", "NAME", "with stale-node: answer even on a node that is out of touch", ES_OPT_NO_WARN,
+     .flags = ES_REPEATS},
+    {0},
+};
 static const struct es_option_group groups[] = {{"Options for issue and delegate", signing_options},
                                                 {"Options for verify", verify_options},
                                                 {"Options for trust", trust_options},
@@ -47,6 +52,7 @@ static const struct es_option_group groups[] = {{"Options for issue and delegate
                                                 {"Options for actions that print", options},
                                                 ES_GROUP_STORE,
                                                 ES_GROUP_COLOR,
+                                                {"Warnings", warning_options},
                                                 {0}};
 static const struct cmd_tool tool = {
     .name = "esdb-token",

@@ -10,6 +10,7 @@ static_assert(offsetof(struct fmt_head, appended) == 128, "layout");
 static_assert(offsetof(struct fmt_head, synced) == 192, "layout");
 static_assert(offsetof(struct fmt_head, wake) == 256, "layout");
 static_assert(offsetof(struct fmt_head, tombstones_end) == 280, "layout");
+static_assert(offsetof(struct fmt_head, in_touch_until) == 304, "layout");
 static_assert(offsetof(struct fmt_head, appended_mark) == 384, "layout");
 static_assert(offsetof(struct fmt_head, synced_mark) == 512, "layout");
 static_assert(offsetof(struct fmt_head, stamp) == 768, "layout");

@@ -17,6 +17,8 @@
  *                                               this position; 0: none exist. Invalid: unknown
  *                                     288  u64  appender (word): inode of the lock file of the append lock
  *                                     296  u32  appender_pid: the process that holds it
+ *                                     304  u64  in_touch_until (word): es_machine_ms() up to which a node may answer
+ *                                     312  u64  in_touch_generation (word): that time counts only in this generation
  *                                     640  2 x 64  marks of committed, in a replicated store
  *                                     768  24   mount stamp
  *                                    1024       channels.h
@@ -70,15 +72,18 @@ struct fmt_head {
     _Atomic uint64_t in_progress; /* 208 1: a sync is in progress */
     _Atomic uint64_t poisoned;    /* 216 */
     char pad3[32];
-    _Atomic uint32_t wake;           /* 256 */
-    _Atomic uint32_t appender_wake;  /* 260 */
-    _Atomic uint32_t appenders;      /* 264 */
-    uint32_t zero2;                  /* 268 */
-    _Atomic uint64_t round;          /* 272 */
-    _Atomic uint64_t tombstones_end; /* 280 */
-    _Atomic uint64_t appender;       /* 288 */
-    _Atomic uint32_t appender_pid;   /* 296 */
-    char pad4[84];
+    _Atomic uint32_t wake;                /* 256 */
+    _Atomic uint32_t appender_wake;       /* 260 */
+    _Atomic uint32_t appenders;           /* 264 */
+    uint32_t zero2;                       /* 268 */
+    _Atomic uint64_t round;               /* 272 */
+    _Atomic uint64_t tombstones_end;      /* 280 */
+    _Atomic uint64_t appender;            /* 288 */
+    _Atomic uint32_t appender_pid;        /* 296 */
+    uint32_t zero3;                       /* 300 */
+    _Atomic uint64_t in_touch_until;      /* 304 */
+    _Atomic uint64_t in_touch_generation; /* 312 */
+    char pad4[64];
     struct fmt_mark appended_mark[2];  /* 384 */
     struct fmt_mark synced_mark[2];    /* 512 */
     struct fmt_mark committed_mark[2]; /* 640 */

@@ -15,6 +15,7 @@
  *  - A handle keeps files open, so the disk space of those that compaction has replaced becomes free only when the handle is
  *    next used to read, append or wait. A cursor keeps the segments that it is reading. A lookup or a list of streams keeps
  *    all files of its handle until it is closed.
+ *  - On a node that is out of touch with its cluster, reads wait and then fail with ESDB_EUNAVAILABLE: esdb_wait_in_touch().
  *  - The library's descriptors are never 0, 1 or 2, even if the program has closed those.
  *
  * Functions return 0 on success and a negative code on failure: -errno from a system call, or a value of enum

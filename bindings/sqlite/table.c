@@ -160,12 +160,23 @@ static int take_options(struct sql_cursor *c, struct esdb_error *err) {
     return rc;
 }
 
-/* For a failure, the library names the option of the tools. */
+/* For a message in which the library names the option of the tools. */
+static void add_spelling(struct esdb_error *err, const char *what) {
+    const size_t len = strlen(err->text);
+    sqlite3_snprintf((int)(sizeof err->text - len), err->text + len, "; SQL spells %s " NO_WARN "NAME", what);
+}
+
 static int check_audience(struct sql_cursor *c) {
     const int rc = esdb_audience_check(&c->err);
-    const size_t len = strlen(c->err.text);
     if (rc != 0 && !c->options.is_strict)
-        sqlite3_snprintf((int)(sizeof c->err.text - len), c->err.text + len, "; SQL spells that " NO_WARN "NAME");
+        add_spelling(&c->err, "that");
+    return rc;
+}
+
+static int wait_in_touch(esdb *db, struct esdb_error *err) {
+    const int rc = esdb_wait_in_touch(db, CONFIRM_TIMEOUT_MS, err);
+    if (rc != 0)
+        add_spelling(err, "the option");
     return rc;
 }
 
@@ -188,6 +199,8 @@ static int open_store(struct sql_cursor *c, struct esdb_error *err) {
     c->is_confirmed = false;
     c->removals = (struct sql_removals){0};
     int rc = esdb_open(path, ESDB_READ, &c->db, err);
+    if (rc == 0 && !c->options.is_consistent) /* that waits for more */
+        rc = wait_in_touch(c->db, err);
     if (rc == 0)
         rc = esdb_end_position(c->db, &c->end, err);
     return rc == 0 ? sql_statement_share_end(c) : rc;

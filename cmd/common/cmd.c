@@ -12,12 +12,14 @@
 #include "cmd/select/consistency.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/misspelt.h"
+#include "libcore/ops/own_node.h"
 #include "libcore/options/unclear_time.h"
 
 void cmd_prepare(const struct cmd_tool *tool) {
     cmd_process_begin(tool->name);
     cmd_unescape_unit_instance();
     cmd_served_begin();
+    es_own_node_is_checked_by_tool();
     if (strcmp(tool->name, "esdb") != 0) /* it only executes another tool */
         cmd_start_tracing();
 }
@@ -81,7 +83,7 @@ int cmd_open_store(unsigned flags, esdb **out) {
 
     if (status != 0)
         return status;
-    if ((status = cmd_consistency_wait(*out, flags & ESDB_APPEND)) != 0 || (status = cmd_refuse_mistakes(*out)) != 0)
+    if ((status = cmd_consistency_wait(*out, flags)) != 0 || (status = cmd_refuse_mistakes(*out)) != 0)
         cmd_leave_store(*out);
     else
         cmd_give_hints(*out);

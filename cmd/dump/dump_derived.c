@@ -38,7 +38,10 @@ static const struct field head_identity[] = {
     {"life", WORD, 8, "events of $meta: streams are below this position; 0: none"},
     {"appender", WORD, 8, "inode of the lock file of the append lock"},
     {"appender_pid", U32, 4, "process that holds it"},
-    {"pad", ZERO, 84, ""},
+    {"pad", ZERO, 4, ""},
+    {"touch_until", WORD, 8, "milliseconds after the boot up to which a node may answer reads"},
+    {"touch_page", WORD, 8, "generation in which that counts"},
+    {"pad", ZERO, 64, ""},
     {0},
 };
 

@@ -1,13 +1,16 @@
 #include "cmd/select/consistency.h"
 
+#include "cmd/options/long_running.h"
 #include "cmd/process/served.h"
 #include "libcore/ops/own_node.h"
 
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
+#define TOOLS_FOR_ANY_NODE "esdb-backup esdb-cluster esdb-scavenge esdb-stat esdb-verify"
 
 static struct {
     bool consistent, has_position, is_for_change;
+    bool is_exception, needs_touch;
     uint64_t position, timeout_ms;
 } fresh;
 
@@ -42,11 +45,31 @@ uint64_t cmd_consistency_timeout_ms(void) {
     return fresh.timeout_ms;
 }
 
-int cmd_consistency_wait(esdb *db, bool appends) {
-    if ((appends || fresh.consistent) && !cmd_client_variable("ROUTE")) /* a route has messages only at the end */
-        es_explain_waiting(db);
-    if (!fresh.consistent && !fresh.has_position)
+void cmd_set_needs_touch(bool needs_touch) {
+    fresh.is_exception = true;
+    fresh.needs_touch = needs_touch;
+}
+
+bool cmd_needs_touch(unsigned open_flags) {
+    if (fresh.is_exception)
+        return fresh.needs_touch;
+    return open_flags == ESDB_READ && !es_has_word(TOOLS_FOR_ANY_NODE, cmd_tool_name());
+}
+
+int cmd_wait_in_touch(esdb *db, struct esdb_error *err) {
+    if (fresh.consistent || es_own_node_may_answer(db)) /* the former has waited for more */
         return 0;
+    if (cmd_client_variable("AT_ONCE") || cmd_client_variable("MAY_MOVE"))
+        cmd_served_decline("the node is out of touch with its cluster");
+    cmd_wait_as_configured();
+    return esdb_wait_in_touch(db, fresh.has_position ? (int)fresh.timeout_ms : cmd_first_timeout_ms(), err);
+}
+
+int cmd_consistency_wait(esdb *db, unsigned open_flags) {
+    const bool may_explain = !cmd_client_variable("ROUTE"); /* a route has messages only at the end */
+
+    if ((open_flags & ESDB_APPEND || fresh.consistent) && may_explain)
+        es_explain_waiting(db);
     uint64_t end = es_monotonic_ms() + fresh.timeout_ms;
     struct esdb_error err = {0};
     int rc = fresh.consistent ? cmd_confirm(db, (int)fresh.timeout_ms, &err) : 0;
@@ -56,6 +79,8 @@ int cmd_consistency_wait(esdb *db, bool appends) {
 
         rc = esdb_wait_position(db, fresh.position, now < end ? (int)(end - now) : 0, &err);
     }
+    if (rc == 0 && cmd_needs_touch(open_flags))
+        rc = cmd_wait_in_touch(db, &err);
     return rc < 0 ? cmd_report(rc, &err) : 0;
 }
 

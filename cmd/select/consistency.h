@@ -8,7 +8,15 @@
 void cmd_consistency_options(void);
 
 /* For cmd_open_store(): waits as requested. Returns 0, or an exit status after a message. */
-int cmd_consistency_wait(esdb *db, bool appends);
+int cmd_consistency_wait(esdb *db, unsigned open_flags);
+
+/* A tool that opens a node with ESDB_READ does not run while that is out of touch, unless it diagnoses, repairs or backs up nodes.
+ * An action that is an exception either way says so before it opens the store. */
+void cmd_set_needs_touch(bool needs_touch);
+bool cmd_needs_touch(unsigned open_flags);
+
+/* Waits while the node is out of touch, unless a client would rather try its next address. Returns 0 or a code. */
+int cmd_wait_in_touch(esdb *db, struct esdb_error *err);
 
 /* For a tool that reports how far something has come: warns unless es_own_node_up_to_date(), and returns that result. */
 int cmd_warn_if_stale(esdb *db);

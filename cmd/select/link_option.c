@@ -30,8 +30,12 @@ static void load(const char *name) {
 
     if (status != 0)
         exit(cmd_finish(status));
-    if ((rc = esdb_open(path, ESDB_READ, &db, &err)) != 0 ||
-        (cmd_wants_consistency() && (rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err)) != 0))
+    rc = esdb_open(path, ESDB_READ, &db, &err);
+    if (rc == 0 && cmd_wants_consistency())
+        rc = cmd_confirm(db, (int)cmd_consistency_timeout_ms(), &err);
+    if (rc == 0 && cmd_needs_touch(cmd_intends_change() ? ESDB_APPEND : ESDB_READ))
+        rc = cmd_wait_in_touch(db, &err);
+    if (rc != 0)
         exit(cmd_finish(cmd_report(rc, &err)));
 
     struct es_change_look look = {.db = db};

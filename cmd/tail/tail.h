@@ -24,6 +24,7 @@ struct tail {
     struct esdb_bookmark stuck;  /* and stays here */
     bool has_used_limit;         /* an event has counted towards --limit, so another run cannot take this one's place */
     uint64_t unchecked_start_us; /* the time at which it began, until a person has got any hint about that */
+    uint64_t waited_since_us;    /* for a node that was out of touch; 0: it has not */
     bool has_failed_select;
     int status;
 
@@ -140,6 +141,9 @@ int cmd_tail_run_commands(struct tail *t, struct es_follower *f);
 bool cmd_tail_read_answers(struct tail *t, struct es_follower *f);
 
 /* ---- the node, in a replicated store (tail_node.c) ---- */
+
+/* Call before the first read. Returns 0, or an exit status after a message. */
+int cmd_tail_await_node(esdb *db, struct tail *t);
 
 /* Call before waiting; it may lower the time-out. If the node lacks its daemon or its leader, this says so; or, with `may_leave` and
  * a client that has another address, it ends the process. */

@@ -344,7 +344,9 @@ static int execute(struct tail *t, esdb *db, esdb_cursor *cursor) {
  * a stream does not exist. */
 static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error *err) {
     uint64_t end;
-    int rc = esdb_end_position(db, &end, err);
+    /* What was appended while a follower waited for its node is new to it. */
+    int rc = t->waited_since_us > 0 && !t->until_end ? esdb_position_at(db, t->waited_since_us, &end, err)
+                                                     : esdb_end_position(db, &end, err);
 
     if (t->has_cursor)
         t->q.since_us = 0; /* it only says where the first run begins */
@@ -352,6 +354,8 @@ static int find_range(struct tail *t, esdb *db, int *missing, struct esdb_error 
         t->q.from_position = cmd_within_link(t->saved.position);
     else if (rc == 0 && t->from_last)
         rc = find_last(t, db, end, err);
+    else if (rc == 0 && t->has_from && t->from.position == ESDB_FROM_END)
+        t->q.from_position = cmd_within_link(end);
     else if (rc == 0 && t->has_from)
         rc = cmd_find_from(db, &t->from, &t->q.from_position, err);
     if (rc != 0)

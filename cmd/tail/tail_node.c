@@ -1,6 +1,7 @@
 /* tail_node.c: a follower of a replicated store cannot tell a quiet stream from a node that receives nothing, so it asks the
  * daemon while it waits. See tail.h. */
 #include "cmd/process/served.h"
+#include "cmd/select/consistency.h"
 #include "cmd/tail/tail.h"
 #include "libcore/ops/own_node.h"
 #include "libcore/os/calls.h"
@@ -17,6 +18,16 @@ static const struct pace to_leave = {150, 300}, to_report = {500, 450};
 static uint64_t next_ms;
 static uint64_t failing_since_ms; /* 0: the node works */
 static bool has_reported;
+
+int cmd_tail_await_node(esdb *db, struct tail *t) {
+    struct esdb_error err = {0};
+
+    /* A subscription that follows begins with a claim, which needs the leader. */
+    if ((t->name && !t->o.consume.once) || es_own_node_may_answer(db))
+        return 0;
+    t->waited_since_us = es_clock_us();
+    return cmd_report(cmd_wait_in_touch(db, &err), &err);
+}
 
 static void look(esdb *db, const struct pace *pace, uint64_t now) {
     struct esdb_error why = {0};

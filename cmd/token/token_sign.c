@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/select/consistency.h"
 #include "cmd/token/token.h"
 
 int cmd_token_keygen(const struct token_request *r) {
@@ -121,6 +122,7 @@ int cmd_token_issue(const struct token_request *r) {
         return sign(r, settings.store_id, NULL);
     if (fmt_begins(named, "esdb://"))
         cmd_usage_error("%s: invalid store id; expected a UUID in lower case, as esdb-stat prints it", named);
+    cmd_set_needs_touch(false); /* whoever gets the token checks it */
     if ((status = cmd_token_store_open(ESDB_READ, &s)) != 0)
         return status;
     esdb_get_settings(s.db, &settings);

@@ -11,6 +11,7 @@
 #define MAGIC "ESDBRAFT"
 #define STATE "raft/state"
 #define CHECKED 96u
+#define STAMPS 104u
 
 static uint64_t checksum(const unsigned char *slot, size_t configuration_len) {
     uint64_t head = fmt_checksum(slot, CHECKED);
@@ -31,6 +32,7 @@ static void encode(const esdb *db, const struct es_raft_state *s, unsigned char 
     fmt_put64(slot + 72, s->committed);
     fmt_put64(slot + 80, s->configuration_index);
     fmt_put64(slot + 88, s->cut);
+    fmt_put64(slot + STAMPS, UINT64_MAX); /* outside the checksum, so no flipped bit may make it 0 */
     memcpy(slot + ES_RAFT_CONFIGURATION_AT, s->configuration, s->configuration_len);
     fmt_put64(slot + CHECKED, checksum(slot, s->configuration_len));
 }
@@ -48,6 +50,7 @@ static bool decode(const esdb *db, const unsigned char *slot, struct es_raft_sta
                                   .committed = fmt_get64(slot + 72),
                                   .configuration_index = fmt_get64(slot + 80),
                                   .cut = fmt_get64(slot + 88),
+                                  .has_stamping_daemon = fmt_get64(slot + STAMPS) != 0,
                                   .configuration_len = len};
     memcpy(out->configuration, slot + ES_RAFT_CONFIGURATION_AT, len);
     return true;

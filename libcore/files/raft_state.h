@@ -17,6 +17,7 @@
  *   80  u64   configuration_index  frame that holds the membership; 0: none
  *   88  u64   cut                truncation of this frame and all later ones is in progress; 0: none
  *   96  u64   checksum           XXH3-64 of bytes 0 .. 96 and of the configuration, folded
+ *  104  u64   stamps             not 0: the daemon stamps the head page (append/in_touch.h). One of 1.5 writes 0 when it starts
  *  512        configuration */
 #ifndef ES_FILES_RAFT_STATE_H
 #define ES_FILES_RAFT_STATE_H
@@ -32,6 +33,7 @@ struct es_raft_state {
     uint64_t node, term, vote, committed;
     uint64_t configuration_index;
     uint64_t cut;
+    bool has_stamping_daemon; /* as loaded; every write sets it */
     size_t configuration_len;
     unsigned char configuration[ES_RAFT_CONFIGURATION_MAX];
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
@@ -559,7 +560,9 @@ int esdb_fold_continue(esdb_fold *f, esdb *db, struct esdb_text name, const stru
     if (q && q->flags & ESDB_WITH_ERASURES)
         return es_fail(err, ESDB_EUSAGE, "a projection takes no notices of erasures; it is rebuilt after one");
     f->is_projection = true;
-    int rc = hold(&n, q, anew, timeout_ms, err);
+    int rc = es_begin_read(db, (struct esdb_text){0}, err);
+    if (rc == 0)
+        rc = hold(&n, q, anew, timeout_ms, err);
     if (rc == 0)
         rc = esdb_selector_read(fmt_text(n.selector), &selector, err);
     if (rc == 0) {

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/filter/filter.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/fold/fold.h"
@@ -302,7 +303,9 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
     if (q->flags & ESDB_WITH_ERASURES)
         return es_fail(err, ESDB_EUSAGE, "a fold takes no notices of erasures");
     es_fold_clear(f); /* an earlier read may have failed */
-    int rc = es_stream_filter_init(&filter, q, err);
+    int rc = es_begin_read(db, (struct esdb_text){0}, err);
+    if (rc == 0)
+        rc = es_stream_filter_init(&filter, q, err);
     if (rc < 0)
         return rc;
     rc = es_stream_filter_names(&filter, &names, &count);

@@ -254,6 +254,22 @@ void es_head_forget_tombstones(esdb *db) {
     atomic_store(&db->head->tombstones_end, 0);
 }
 
+/* A daemon that cannot tell mounts apart goes on stamping a page of another mount. */
+uint64_t es_head_in_touch_until(const esdb *db) {
+    if (!es_head_valid(db) && !es_head_valid_but_for_mount(db))
+        return 0;
+    const bool counts = value_or_zero(&db->head->in_touch_generation) == es_head_generation(db);
+    return counts ? value_or_zero(&db->head->in_touch_until) : 0;
+}
+
+void es_head_set_in_touch_until(esdb *db, uint64_t until_ms) {
+    assert(db->holds_append);
+    if (!db->head)
+        return;
+    es_word_set(&db->head->in_touch_until, until_ms);
+    es_word_set(&db->head->in_touch_generation, es_head_generation(db));
+}
+
 bool es_mark_find(const struct fmt_mark mark[2], uint64_t index, struct fmt_mark *out) {
     for (int i = 0; i < 2; i++) {
         struct fmt_mark copy = mark[i];

@@ -77,6 +77,11 @@ void es_head_set_tombstones(esdb *db, uint64_t end);
 /* Append lock held: called when frames appear that this head page does not know. */
 void es_head_forget_tombstones(esdb *db);
 
+/* The stamp of a node's daemon (append/in_touch.h): a time of es_machine_ms(). 0: there is none. A reboot, a copy and a rebuild of the
+ * page all void it. Setting it needs the append lock. */
+uint64_t es_head_in_touch_until(const esdb *db);
+void es_head_set_in_touch_until(esdb *db, uint64_t until_ms);
+
 /* Finds the mark that belongs to `index`, if one of the two does. */
 bool es_mark_find(const struct fmt_mark mark[2], uint64_t index, struct fmt_mark *out);
 

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/lost_versions.h"
@@ -279,6 +280,8 @@ int esdb_aggregate_load(esdb *db, struct esdb_text stream_id, unsigned flags, co
     if (fmt_is_system(stream_id))
         return es_fail_stream(err, ESDB_EUSAGE, stream_id, "is a system stream");
     int rc = es_snapshot_check_name(stream_id, err);
+    if (rc == 0)
+        rc = es_begin_read(db, stream_id, err);
     if (rc < 0)
         return rc;
     do {

@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "libcore/append/in_touch.h"
 #include "libcore/append/remote.h"
+#include "libcore/base/warning.h"
 #include "libcore/files/segment.h"
 #include "libcore/store/guard.h"
 #include "libcore/token/withdrawn.h"
@@ -22,6 +24,14 @@ int es_own_node_up_to_date(esdb *db, struct esdb_error *err) {
 
 int es_own_node_catch_up(esdb *db, struct esdb_error *err) {
     return es_check_up_to_date(db, ES_NODE_CATCH_UP_MS, err);
+}
+
+bool es_own_node_may_answer(esdb *db) {
+    return es_is_in_touch(db) || es_is_accepted(ES_WARN_STALE_NODE);
+}
+
+void es_own_node_is_checked_by_tool(void) {
+    es_leave_reads_unchecked();
 }
 
 bool es_holds_replaced_segment(const esdb *db) {

@@ -19,6 +19,12 @@ int es_own_node_up_to_date(esdb *db, struct esdb_error *err);
 /* The same, but waits a few seconds, which outlasts an election. */
 int es_own_node_catch_up(esdb *db, struct esdb_error *err);
 
+/* Returns whether esdb_wait_in_touch() would succeed at once. */
+bool es_own_node_may_answer(esdb *db);
+
+/* From now on, the library's reads do not call esdb_wait_in_touch(), because the tool does where that is due. */
+void es_own_node_is_checked_by_tool(void);
+
 /* Returns whether the handle has a segment open that healing or compaction has replaced. On a node, it would report the
  * old file's damage. Costs a system call for each open segment. */
 bool es_holds_replaced_segment(const esdb *db);

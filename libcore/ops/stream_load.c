@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "libcore/append/in_touch.h"
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
@@ -105,7 +106,9 @@ int esdb_stream_load(esdb *db, struct esdb_text stream_id, uint64_t from_version
     int64_t last = -1;
     if (flags & ~(unsigned)(ESDB_UPCAST | ESDB_SEARCH_ARCHIVES))
         return es_fail(err, ESDB_EUSAGE, "loading a stream takes no flags but ESDB_UPCAST and ESDB_SEARCH_ARCHIVES");
-    int rc = esdb_end_position(db, &end, err);
+    int rc = es_begin_read(db, stream_id, err);
+    if (rc == 0)
+        rc = esdb_end_position(db, &end, err);
     if (rc == 0)
         rc = esdb_stream_version_at(db, stream_id, end, &last, err);
     if (rc < 0)

@@ -6,6 +6,7 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/files/first_segment.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/unexpired.h"
@@ -66,6 +67,9 @@ static int list_segments(struct esdb_lookup *l, struct esdb_error *err) {
 }
 
 int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_error *err) {
+    int rc = es_begin_read(db, (struct esdb_text){0}, err);
+    if (rc < 0)
+        return rc;
     struct esdb_lookup *l = calloc(1, sizeof *l);
     if (!l)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -73,7 +77,7 @@ int esdb_lookup_open(esdb *db, unsigned flags, esdb_lookup **out, struct esdb_er
     l->flags = flags & ESDB_WITH_SYSTEM;
     es_release_replaced(db);
     db->borrowers++;
-    int rc = es_horizon(db, &l->visible, err);
+    rc = es_horizon(db, &l->visible, err);
     if (rc == 0)
         rc = es_tombstones_open_unexpired(db, l->visible.end_position, &l->tombstones, err);
     if (rc == 0)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/index/active_streams.h"
 #include "libcore/index/directory.h"
@@ -178,8 +179,11 @@ static int describe(struct whereabouts *w, struct esdb_stream_info *out, struct 
 int esdb_stream_info(esdb *db, struct esdb_text stream_id, struct esdb_stream_info *out, struct esdb_error *err) {
     struct whereabouts w = {.db = db, .stream = stream_id};
     struct esdb_stream_info info = {.stream_id = stream_id};
+    int rc = es_begin_read(db, stream_id, err);
+    if (rc < 0)
+        return rc;
     es_release_replaced(db);
-    int rc = find_places(&w, UINT64_MAX, err);
+    rc = find_places(&w, UINT64_MAX, err);
     if (rc == 0) {
         rc = describe(&w, &info, err);
         int whole = rc == 0 || rc == ESDB_ENOTFOUND ? is_whole(&w, err) : 0;
@@ -319,6 +323,9 @@ static int next_old(struct esdb_stream_list *l, struct esdb_error *err) {
 int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, esdb_stream_list **out,
                           struct esdb_error *err) {
     struct es_horizon vis = {0};
+    int rc = es_begin_read(db, pattern, err);
+    if (rc < 0)
+        return rc;
     struct esdb_stream_list *l = calloc(1, sizeof *l);
     if (!l)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -328,7 +335,7 @@ int esdb_stream_list_open(esdb *db, struct esdb_text pattern, unsigned flags, es
     l->with_system = flags & ESDB_WITH_SYSTEM || (!(flags & ESDB_REGEX) && fmt_is_system(pattern));
     struct esdb_query names = {.flags = ESDB_WITH_SYSTEM, .streams = &pattern, .stream_count = pattern.at != NULL};
     names.flags |= pattern.at ? flags & (ESDB_LITERAL | ESDB_REGEX) : ESDB_ALL;
-    int rc = es_stream_filter_init(&l->filter, &names, err);
+    rc = es_stream_filter_init(&l->filter, &names, err);
     if (rc == 0)
         rc = es_horizon(db, &vis, err);
     l->visible = vis;

@@ -8,6 +8,7 @@
 #include "format/checksum.h"
 #include "format/event.h"
 #include "format/system_streams.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/append/remote.h"
 #include "libcore/append/roll.h"
 #include "libcore/files/active_segment.h"
@@ -282,6 +283,7 @@ int es_replica_open(const char *path, struct es_replica **out, struct esdb_error
     struct es_replica *r = calloc(1, sizeof *r);
     if (!r)
         return es_fail(err, -ENOMEM, "%s", path);
+    es_leave_reads_unchecked(); /* this process would wait for itself */
     int rc = esdb_open(path, ESDB_APPEND, &r->db, err);
     if (rc < 0)
         goto err_closed;
@@ -626,6 +628,10 @@ int es_replica_publish(struct es_replica *r, uint64_t committed, struct esdb_err
     es_publish_committed(r->db, &f.mark);
     wake_followers(r, first, &f.mark);
     return 0;
+}
+
+void es_replica_stamp(struct es_replica *r, uint64_t until_ms) {
+    es_head_set_in_touch_until(r->db, until_ms);
 }
 
 /* ---- reading ---- */

@@ -81,6 +81,9 @@ int es_replica_index(struct es_replica *r, struct esdb_error *err);
 /* Makes everything up to this frame, which is durable here, visible to readers. */
 int es_replica_publish(struct es_replica *r, uint64_t committed, struct esdb_error *err);
 
+/* Lets readers answer until that time of es_machine_ms(): append/in_touch.h. */
+void es_replica_stamp(struct es_replica *r, uint64_t until_ms);
+
 /* Adds the bytes of frames first, first + 1, ... to the buffer, at most `count` and about `bytes_max` (but at least one
  * frame). *got: the number of frames, which is lower, possibly 0, at the end of the log and before a frame that
  * must be fetched (es_replica_compacted). Another node's es_replica_append accepts them as they are. */

@@ -9,6 +9,7 @@
 
 #include "format/system_streams.h"
 #include "format/text/json.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/observe/spans.h"
@@ -295,7 +296,9 @@ static int missing(esdb *db, struct esdb_text stream, const struct esdb_snapshot
 
 int esdb_snapshot_load(esdb *db, struct esdb_text stream_id, const struct esdb_snapshot_query *q,
                        struct esdb_snapshot *out, struct esdb_error *err) {
-    int rc = es_snapshot_find(db, stream_id, q, NULL, NULL, out, err);
+    int rc = es_begin_read(db, stream_id, err);
+    if (rc == 0)
+        rc = es_snapshot_find(db, stream_id, q, NULL, NULL, out, err);
     return rc == ESDB_ENOTFOUND ? missing(db, stream_id, q, err) : rc;
 }
 
@@ -352,7 +355,10 @@ int esdb_snapshots_list(esdb *db, struct esdb_text stream_id, uint64_t as_of, st
                         struct esdb_error *err) {
     struct es_snapshot_walk w;
     struct es_buffer all = {0};
-    int rc = es_snapshot_walk_init(&w, db, stream_id, as_of, err);
+    int rc = es_begin_read(db, stream_id, err);
+    if (rc < 0)
+        return rc;
+    rc = es_snapshot_walk_init(&w, db, stream_id, as_of, err);
     if (rc == 0)
         rc = gather(&w, &all, err);
     es_snapshot_walk_release(&w);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "libcore/append/condition.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/log/moved.h"
 #include "libcore/query/cursor.h"
@@ -14,6 +15,10 @@
 int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, struct esdb_error *err) {
     static const struct es_upcasting upcasting = {esdb_upcaster_open, esdb_upcaster_read, esdb_upcaster_position,
                                                   esdb_upcaster_explain, esdb_upcaster_close};
+    const struct esdb_text stream = q->stream_count == 1 ? q->streams[0] : (struct esdb_text){0};
+    const int rc = q->flags & ES_OMITS_SILENTLY ? 0 : es_begin_read(db, stream, err);
+    if (rc < 0)
+        return rc;
     es_release_replaced(db);
     return es_cursor_open(db, q, &upcasting, out, err);
 }
@@ -60,7 +65,9 @@ static int write_condition(esdb *db, const struct esdb_query *q, uint64_t end, c
 
 int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct esdb_error *err) {
     uint64_t end;
-    int rc = esdb_end_position(db, &end, err);
+    int rc = es_begin_read(db, (struct esdb_text){0}, err);
+    if (rc == 0)
+        rc = esdb_end_position(db, &end, err);
     return rc < 0 ? rc : write_condition(db, q, q->as_of < end ? q->as_of + 1 : end, out, err);
 }
 

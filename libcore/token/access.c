@@ -9,6 +9,7 @@
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
 #include "format/text/utf8.h"
+#include "libcore/append/in_touch.h"
 #include "libcore/append/remote.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/base/number.h"
@@ -219,6 +220,8 @@ int esdb_token_check(esdb_access *a, const esdb_token *t, uint64_t now, struct e
     int rc = t->verified ? 0 : es_token_check_chain(t, err);
     if (rc == 0)
         rc = check_claims(a, &t->jwt[0].link, now, err);
+    if (rc == 0)
+        rc = es_begin_read(a->db, (struct esdb_text){0}, err);
     if (rc == 0)
         rc = refresh(a, err);
     if (rc == 0 && a->db->settings.replicated && !find(a, t->jwt[t->count - 1].link.issuer))

@@ -21,6 +21,8 @@ static void net_closed(void *context) {
 static void close_handles(void *daemon) {
     struct rd_daemon *d = daemon;
     d->host.options->notify("STOPPING=1");
+    if (d->host.log)
+        rd_log_stamp(d->host.log, 0);
     rd_clients_close(d->clients);
     rd_waiting_close(d);
     rd_metrics_close(d->metrics);
@@ -427,6 +429,7 @@ int rd_daemon_run(const struct rd_daemon_options *o, struct esdb_error *err) {
                                .close = close_handles};
     d->members.host = d->reads.host = d->health.host = &d->host;
     d->reads.members = d->health.members = &d->members;
+    d->reads.number = es_monotonic_us(); /* so that a late answer to an earlier process matches no request */
     d->members.config = d->host.config;
     d->members.append = rd_requests_add_own;
     d->members.append_to = &d->requests;

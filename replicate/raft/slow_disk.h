@@ -11,6 +11,8 @@
  *   - A commit needs a majority that has stored the frame in the leader's term.
  *   - A linearizable read needs a majority that confirms the leader's term after the read began (probe.c). A deposed
  *     leader that takes longer to step down gets neither majority.
+ *   - An ordinary read may be as old as the node's stamp allows, which is two of its time-outs and a second. The stamp counts from
+ *     before a linearizable read, and not from the last word of a leader (requests/consistent_reads.c).
  *   - A subscription's lease is begun and renewed by committed events, and has a length of its own
  *     (libcore/subscription/lease.h). If an election outlasts it, the holder stops delivering.
  *   - A forwarded append is valid in one term, until a deadline that comes from its client (requests/requests.c). */

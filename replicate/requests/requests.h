@@ -55,13 +55,14 @@ void rd_requests_pump(struct rd_requests *r);              /* in every iteration
 
 /* ---- reads; the functions correspond to those above ---- */
 
-/* The owner sets the first two; the rest starts zeroed. */
+/* The owner sets the first three; the rest starts zeroed. */
 struct rd_reads {
     struct rd_host *host;
     struct rd_members *members;
+    uint64_t number; /* of the latest message */
     struct read *first;
     size_t count;
-    uint64_t number;
+    uint64_t renewal_ms, confirmed_ms; /* when the latest request for a stamp began, and the latest that was answered */
 };
 
 void rd_reads_release(struct rd_reads *r);

@@ -82,6 +82,7 @@ uint64_t rd_log_make_room(struct rd_log *l, size_t len, uint64_t budget);
 int rd_log_cut(struct rd_log *l, uint64_t index, struct esdb_error *err);
 int rd_log_append(struct rd_log *l, const struct rep_entry *entries, size_t count, struct esdb_error *err);
 int rd_log_publish(struct rd_log *l, uint64_t committed, struct esdb_error *err);
+void rd_log_stamp(struct rd_log *l, uint64_t until_ms); /* es_replica_stamp() */
 
 /* Returns what is missing after the committed frame and must be fetched (libcore/replica/segment_check.h), and replaces
  * the log with what was fetched. */

@@ -18,6 +18,7 @@ struct http_options {
     const char *tls_cert, *tls_key;
     const char *access_log; /* a path, or "-"; NULL: none */
     bool without_tls, without_token, read_only, verbose, stamps;
+    bool accepts_old_grants; /* on a node that is out of touch */
     unsigned connections_max, timeout_ms;
 
     /* Called on any thread. The second does not return. */

@@ -7,6 +7,7 @@
  *   waiting.c     timers, and waiting for events                   answer.c     headers, problems
  *   lists.c       JSON lines as an array                           closing.c    resets, and lingering after a close
  *   access_log.c, log_file.c, stamp.c   who did what: see audit.h  handles.c    the open stores of a worker
+ *   in_touch.c    requests on a node that is out of touch
  *   request_head.c, response_head.c   what HTTP, its limits and proxies demand of every route
  *
  * Unless noted otherwise, everything here is for the event loop only. */
@@ -155,6 +156,8 @@ struct http_exchange {
     struct http_sources *sources; /* owned; the names that the answer depends on; NULL: none */
     uint64_t sent_ms;             /* see sv_keep_alive(); 0: it has not been called */
     uint64_t expires_ms;          /* of the token; 0: never */
+    uint64_t touch_due_ms;        /* when sv_pass_node() gives up; 0: it has not waited */
+    bool has_passed_node;
     uint64_t due_ms;              /* of the timer, or the deadline of an append */
     struct http_exchange *queued; /* the next one in a queue of jobs */
 
@@ -312,6 +315,14 @@ void sv_tend_handles(struct http_handle **own);
 
 /* Whatever is appended to the handle until its guard is removed depends on the request's token, which must have been checked. */
 void sv_guard_appends(struct http_exchange *x);
+
+/* ---- in_touch.c: on a worker ---- */
+
+/* Before a step. False: the node is out of touch, so the step has been put off, or the answer is a problem. */
+bool sv_pass_node(struct http_exchange *x);
+
+/* For an answer that an append has found without the leader. False: the answer is a problem. */
+bool sv_check_grants_are_current(struct http_request *r);
 
 /* ---- workers.c ---- */
 

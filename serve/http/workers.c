@@ -111,7 +111,7 @@ static void run_step(struct http_exchange *x) {
     if (sv_open_handle(x, self->handles)) {
         if (x->is_releasing)
             sv_run_step(x, x->next.step);
-        else if (sv_guard->is_still_admitted(&x->r))
+        else if (sv_pass_node(x) && sv_guard->is_still_admitted(&x->r))
             run_admitted(x);
     }
     x->r.db = NULL;
@@ -135,6 +135,8 @@ static bool write_batch(struct http_exchange *x) {
     es_set_patience(r->db, ES_WAITS);
     esdb_set_lock_timeout(r->db, HTTP_LOCK_MS);
     if (r->appended->rc == ESDB_EDENIED && !sv_guard->is_still_admitted(r))
+        return false;
+    if (r->appended->rc == ESDB_ECONFLICT && !sv_check_grants_are_current(r))
         return false;
     if (r->appended->rc != ESDB_EUNAVAILABLE || x->pinned)
         return true;

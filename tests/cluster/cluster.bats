@@ -161,8 +161,7 @@ is_voter() {
     run append b 1 --timeout 200ms
     assert_failure 6
     assert_output --partial 'esdb-raftd is not running here'
-    run esdb-read -S b --all
-    assert_success
+    run -0 esdb-read -S b --all --no-warn stale-node
     run esdb-stat b
     assert_line --regexp '^replicated +yes, but esdb-raftd cannot be reached'
     assert_equal "$(esdb-stat --json b | jq -c '[.replicated, .daemon]')" '[true,false]'
@@ -258,7 +257,7 @@ is_voter() {
     run cat said
     assert_output --partial 'esdb-append: a: has become replicated since this process opened it'
     assert_equal "$(lines_of <receipts)" 1
-    assert_equal "$(esdb-read -S a s --count)" 1
+    assert_equal "$(esdb-read -S a s --count --no-warn stale-node)" 1
     start_node a
     append a 2
     assert_equal "$(esdb-read -S a --all --count)" 2

@@ -318,7 +318,7 @@ fill_disk() {
 }
 
 has_removal() {
-    [ "$(esdb-read -S c --count old)" = 1 ]
+    [ "$(esdb-read -S c --count old --no-warn stale-node)" = 1 ]
 }
 
 # The follower is stopped, and lacks some events, a removal, and many more events.
@@ -344,7 +344,7 @@ falls_behind_removal() {
     wait_for 30 has_removal
     grep -E 'deleted [12] index(es)? \([0-9]+ bytes\) to make room' c.log
     ls "${indexes[@]:2}"
-    (($(esdb-read -S c --count kept) < $(esdb-read -S a --count kept)))
+    (($(esdb-read -S c --count kept --no-warn stale-node) < $(esdb-read -S a --count kept)))
 }
 
 @test "a full follower stops at half of its indexes if deleting them frees no space" {
@@ -393,7 +393,7 @@ scavenge_beside_slow_daemon() {
     cluster_start a
     kill_node a TERM
     rm a/head
-    pause_after fdatasync 1 esdb-read -S a --all --count
+    pause_after fdatasync 1 esdb-read -S a --all --count --no-warn stale-node
     start_node a
     sleep 1.5 # sleep: the reader's sync takes this long
     finish_paused

@@ -153,7 +153,7 @@ scavenged_cluster() {
     start_node b
     wait_for 30 test -S b/esdb.sock
     freeze "${node_pid[a]}" # or b may have fetched everything before the tail begins
-    esdb-tail -S b --all -n 0 >tailed 2>said 3>&- &
+    esdb-tail -S b --all -n 0 --no-warn stale-node >tailed 2>said 3>&- &
     tail=$!
     wait_for 30 is_idle "$tail"
     kill -CONT "${node_pid[a]}"

@@ -5,6 +5,8 @@ load ../lib/load
 load ../lib/cluster
 load ../lib/membership
 
+export ESDB_NO_WARN=stale-node # even those who accept old data must not see a half-done installation
+
 teardown() {
     kill -KILL "${reader:-}" "${follower:-}" 2>/dev/null || true
     cluster_stop

@@ -47,7 +47,7 @@ held() {
     cluster_start a b c
     kill_node b
     run -0 esdb-tail -S a stream --name late --once
-    run -6 esdb-tail -S b --name late --once
+    run -6 esdb-tail -S b --name late --once --no-warn stale-node
     run esdb-tail -S c --name never --once
     assert_output --partial 'no such subscription'
 }
@@ -106,6 +106,7 @@ freeze_b() {
     append a 1
     wait_for 30 caught_up
     freeze "${node_pid[b]}"
+    export ESDB_NO_WARN=stale-node
 }
 
 @test "--if-free is silent when another node's claim comes first" {

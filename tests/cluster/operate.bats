@@ -97,7 +97,7 @@ fill_disk() {
     run esdb-read -S b --consistent --count --all --timeout 500ms
     assert_failure 6
     assert_output --partial 'no majority confirmed in time that this node is up to date'
-    esdb-read -S b --count --all
+    esdb-read -S b --count --all --no-warn stale-node
     kill -CONT "${node_pid[a]}"
     run esdb-read -S a --consistent --count --all --timeout 30s
     assert_success

@@ -76,7 +76,7 @@ has_recovered() {
     fill old 1000
     fill kept 5
     stop_c
-    esdb-tail -S c kept --cursor-file cursor >tailed 2>said 3>&- &
+    esdb-tail -S c kept --cursor-file cursor --no-warn stale-node >tailed 2>said 3>&- &
     tail=$!
     wait_for 30 eval '[ "$(wc -l <tailed)" = 5 ]'
     fill kept 5
@@ -170,7 +170,7 @@ have_released_segments() {
         run strace -f -o calls -P "$PWD/c/$synced" -e trace=fsync -e inject=fsync:signal=KILL timeout 30 esdb-raftd -c c.yaml
         assert_output --partial 'fetching all of it'
         refute_output --partial 'installed'
-        esdb-read -S c --all --count
+        esdb-read -S c --all --count --no-warn stale-node
         start_node c
         has_recovered
     done

@@ -222,7 +222,7 @@ rejoined_in() {
 
 @test "--rejoin works behind a symbolic link, and a follower of the old store is told" {
     move_to disk
-    esdb-tail -S b numbers >/dev/null 2>followed 3>&- 4>&- &
+    esdb-tail -S b numbers --no-warn stale-node >/dev/null 2>followed 3>&- 4>&- &
     follower=$!
     wait_for 30 is_idle "$follower"
     start_node b --rejoin
@@ -261,7 +261,7 @@ rejoined_in() {
     move_to disk
     mkdir -m 755 disk/.rejoining disk/{,.rejoining/}backup-state
     mv disk/{lock,head,tables} disk/.rejoining
-    esdb-read -S b --all --count
+    esdb-read -S b --all --count --no-warn stale-node
     ls -d disk/{lock,head,tables}
     touch disk/.rejoining/.lock.1 # from an earlier tool
     touch disk/tables/of-the-old-log

@@ -49,7 +49,7 @@ stop_r() {
 
 is_unavailable() {
     local said status=0
-    said=$(ESDB_TIMEOUT=1s "$@" 2>&1) || status=$?
+    said=$(ESDB_NO_WARN=stale-node ESDB_TIMEOUT=1s "$@" 2>&1) || status=$?
     [[ $status == 6 && $said == *'esdb-raftd is not running here'* ]] || fail "$*: status $status: $said"
 }
 
@@ -70,7 +70,7 @@ all_succeed_when_r_returns() {
     waiting=()
 }
 
-@test "on a stopped node, a change that finds nothing to do exits with 6, and reads still answer" {
+@test "on a stopped node, a change that finds nothing to do exits with 6, even if old data is accepted" {
     with_replica
     did=$(esdb-token keygen key)
     stop_r
@@ -86,7 +86,7 @@ all_succeed_when_r_returns() {
     done
     for pid in "${waiting[@]}"; do wait "$pid"; done
     for command in 'esdb-stream info new' 'esdb-sub parked list new' 'esdb-sub seek --dry-run new start' 'esdb-read --link new'; do
-        run -4 $command
+        run -4 $command --no-warn stale-node
     done
 }
 

@@ -47,12 +47,8 @@ last_success() {
 
 @test "a stopped node admits it, and its backups are made but do not count" {
     with_replica
-    kill_node r
+    kill_node r TERM
     admits_it 'esdb-raftd is not running here'
-    for command in 'esdb-sub lag' 'esdb-link info big'; do
-        run -0 $command
-        assert_output --partial 'warning: this node may lack the newest events'
-    done
     run -0 esdb-scavenge -q
     assert_output --partial 'may stay on this node'
     for form in ordinary --tar=one.tar '--follow --once continuous'; do
@@ -63,6 +59,19 @@ last_success() {
     assert_output --partial 'lag unknown'
     run -9 esdb-backup --follow --once --keep 0 continuous
     assert_output --partial 'may not know of all erasures'
+}
+
+@test "a lag is in doubt as soon as the daemon is gone" {
+    election_timeout=60s cluster_start a # so that the node does not refuse reads yet
+    export ESDB_STORE=a
+    esdb-sub create mail orders
+    esdb-link create big orders
+    esdb-sub lag
+    kill_node a
+    for command in 'esdb-sub lag' 'esdb-link info big'; do
+        run -0 $command
+        assert_output --partial 'warning: this node may lack the newest events'
+    done
 }
 
 @test "a replica that is cut off admits it, also at /health" {
@@ -106,12 +115,12 @@ last_success() {
     with_replica
     did=$(esdb-token keygen admin.key)
     esdb-token keygen stranger.key
-    start_server
+    ESDB_NO_WARN=stale-node start_server # which accepts old grants, but not a lack of them
     kill_node r
     esdb-token trust -S a "$did"
     export TOKEN
     TOKEN=$(esdb-token issue -S a --key admin.key --allow 'stream/read=*')
-    answers 503 /streams
+    answers 503 '/streams?no-warn=stale-node'
     start_node r
     wait_for 30 answers 200 /streams
     TOKEN=$(esdb-token issue -S a --key stranger.key --allow 'stream/read=*')

@@ -16,7 +16,7 @@ teardown() {
     cluster_stop
 }
 
-@test "a server on a follower appends, follows and consumes, and still reads when its node is killed" {
+@test "a server on a follower appends, follows and consumes, and can still read when its node is killed" {
     cluster_start a b c
     start_server -S b
     follow events '/streams/s?limit=2'
@@ -35,11 +35,11 @@ teardown() {
     esdb-append -q -S "unix:absent,$URL" -t C --no-data --timeout 30s s
     assert_equal "$(esdb-read -S "unix:absent,$URL" s --count)" 3
     kill_node b KILL
-    esdb-read -S "$URL" s
-    run -6 esdb-read -S "unix:absent,$URL" s # after a change of address, the node must prove that it is up to date
+    esdb-read -S "$URL" s --no-warn stale-node
+    run -6 esdb-read -S "unix:absent,$URL" s --no-warn stale-node # after a change of address, the node must prove that it is up to date
     expect 503 POST '/streams/s?timeout=100ms' -d '{"event_type":"A"}'
     expect 503 GET /health
-    expect 200 GET /streams/s
+    expect 200 GET '/streams/s?no-warn=stale-node'
 }
 
 start_server_without_20th_thread() {

@@ -62,7 +62,7 @@ class Node:
         return json.loads(result.stdout) if result.returncode == 0 else {}
 
     def events(self):
-        result = self.run('read', '--all', '--system')
+        result = self.run('read', '--all', '--system', '--no-warn', 'stale-node')  # it may have left
         if result.returncode != 0:
             raise Stuck(f'{self.name} cannot be read: {result.stderr}')
         return [line for line in result.stdout.splitlines() if json.loads(line)['stream_id'] != ERASED]

@@ -85,7 +85,7 @@ voters() {
 }
 
 formed() {
-    [ "$(esdb-read -S "$1" --system '$cluster' --type ClusterFormed --count 2>/dev/null)" -ge 1 ] 2>/dev/null
+    [ "$(esdb-read -S "$1" --no-warn stale-node --system '$cluster' --type ClusterFormed --count 2>/dev/null)" -ge 1 ] 2>/dev/null
 }
 
 # healthy NODE: every configured node is a voter and has everything that is committed.
@@ -111,7 +111,7 @@ caught_up() {
     local n first='' now
     for n in "${!node_pid[@]}"; do
         [ -e "$n/store.yaml" ] || return 1
-        now=$(esdb-read --no-archive -S "$n" --all --system | sha256sum)
+        now=$(esdb-read --no-archive --no-warn stale-node -S "$n" --all --system | sha256sum)
         [ "${first:=$now}" = "$now" ] || return 1
     done
 }

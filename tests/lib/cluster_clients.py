@@ -44,7 +44,7 @@ class Server:
 
 
 class Clients:
-    """Each client prefers one node."""
+    """Each client prefers one node. Every second one accepts old data, so that nodes are read during their faults too."""
 
     def __init__(self, cluster, seed, complain):
         self.cluster = cluster
@@ -58,7 +58,8 @@ class Clients:
         name, first = f'{kind}{number}', number % len(nodes)
         with open(f'{self.cluster.work}/history-{name}.jsonl', 'wb') as out, open(f'{self.cluster.work}/{name}.err', 'wb') as err:
             self.processes[name] = subprocess.Popen([*program, name, str(self.seed + number), *arguments, str(STREAMS),
-                                                     *nodes[first:], *nodes[:first]], stdout=out, stderr=err)
+                                                     *nodes[first:], *nodes[:first]], stdout=out, stderr=err,
+                                                    env=os.environ | {'ESDB_NO_WARN': 'stale-node' if number % 2 else ''})
 
     def start_local(self, count, *options, operations=0):
         for _ in range(count):

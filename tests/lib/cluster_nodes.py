@@ -99,8 +99,9 @@ class Node:
         self.kill()
         self.start()
 
-    def run(self, tool, *arguments):
-        return subprocess.run([f'{self.cluster.bin}/esdb-{tool}', *arguments, '-S', self.store], capture_output=True, text=True)
+    def run(self, tool, *arguments, **variables):
+        return subprocess.run([f'{self.cluster.bin}/esdb-{tool}', *arguments, '-S', self.store], capture_output=True, text=True,
+                              env=os.environ | variables)
 
     def revive(self):
         """Starts it again when it has ended. Returns why it did, as it said it: None when it was killed or had not."""
@@ -129,7 +130,7 @@ class Node:
     def read(self):
         """The whole log as events: (rows for the checker, a digest of all that esdb-read prints, times)."""
         rows, times, digest = [], [], hashlib.sha256()
-        reader = subprocess.Popen([f'{self.cluster.bin}/esdb-read', '-S', self.store, '--all', '--system'],
+        reader = subprocess.Popen([f'{self.cluster.bin}/esdb-read', '-S', self.store, '--all', '--system', '--no-warn=stale-node'],
                                   stdout=subprocess.PIPE)
         for line in reader.stdout:
             digest.update(line)

@@ -15,6 +15,7 @@ from machine import old_segments, segments
 
 PATIENCE = 60  # seconds, for anything that must happen
 PAUSE_MAX = 10  # seconds without an append after the leader's disk has failed
+IN_TOUCH_MAX = 1.4  # seconds for which a node that is cut off may still answer, according to esdb-raftd(8)
 
 
 class Trouble:
@@ -28,6 +29,7 @@ class Trouble:
         self.times = []  # (when, what)
         self.outages = []  # (what, from when, until when) the leader's disk has failed, in ns
         self.kills = []  # when a leader was killed, in ns
+        self.last_answers = []  # how many seconds after its node was cut off the last read began that succeeded
 
     def some(self, count=None):
         """A random minority of the nodes, which includes the leader half of the time."""
@@ -93,6 +95,29 @@ class Trouble:
     def delay(self):
         self.cluster.order('delay', 0, 0, self.draw.choice([2, 10, 40]), self.draw.choice([1, 20, 60]))
         self.last(1, 2.5)
+
+    def isolate(self):
+        """A node is cut off until it refuses reads, while no read on the others may fail. Without a network it is frozen."""
+        if not self.healthy_leader():
+            return
+        [node], others = self.some(1)
+        if self.cluster.network:
+            self.cluster.part([node], others)
+        else:
+            node.signal(signal.SIGSTOP)
+        cut = answered = time.monotonic()
+
+        def refuses():
+            nonlocal answered
+            began = time.monotonic()
+            result = node.run('read', '--all', '-n', '1', ESDB_TIMEOUT='1ms')
+            answered = began if result.returncode == 0 else answered
+            for other in others:
+                if (read := other.run('read', '--all', '-n', '1')).returncode != 0:
+                    self.complain(f'a read on {other.name} fails while only {node.name} is cut off: {read.stderr}')
+            return result.returncode == 6 and 'out of touch' in result.stderr
+        self.expect(f'{node.name} refuses reads', refuses)
+        self.last_answers.append(answered - cut)
 
     # ---- the nodes ----
 
@@ -294,7 +319,7 @@ class Trouble:
     NODES = ('kill', 'kill', 'kill_all', 'stop', 'transfer', 'wipe', 'damage')
     SHIMMED = ('io_error', 'full', 'hang', 'skew')
     # What a cluster must get over while the fault lasts.
-    SURVIVED = ('leader_hangs', 'leader_full', 'leader_skewed', 'bad_sector', 'rejoin')
+    SURVIVED = ('leader_hangs', 'leader_full', 'leader_skewed', 'bad_sector', 'rejoin', 'isolate')
 
     ALL = NETWORK + NODES + SHIMMED + SURVIVED
 
@@ -323,3 +348,9 @@ class Trouble:
             if enforce and seconds > PAUSE_MAX:
                 self.complain(f'no append for {seconds:.1f} s under a leader, since {what}')
         return [seconds for seconds, _ in found]
+
+    def answering_times(self, enforce):
+        for seconds in self.last_answers:
+            if enforce and seconds > IN_TOUCH_MAX:
+                self.complain(f'a node has answered a read {seconds:.1f} s after it was cut off')
+        return self.last_answers

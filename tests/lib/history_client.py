@@ -17,6 +17,7 @@ import time
 
 READ_BACK, READ_LIMIT = 8, 100
 TIMEOUT = 'timeout=1500ms'
+ACCEPTED = os.environ.get('ESDB_NO_WARN')
 PAUSE = 0.01  # seconds
 
 
@@ -62,6 +63,7 @@ class Client:
         """Returns the read's condition, None if it failed."""
         server, first = self.choose(), max(0, self.known[stream] - READ_BACK)
         query = f'seen&versions={first}..&limit={READ_LIMIT}' + (f'&consistent&{TIMEOUT}' if consistent else '')
+        query += f'&no-warn={ACCEPTED}' if ACCEPTED else ''
         identity, t0 = server.identity(), time.monotonic_ns()
         status, headers, events = server.ask('GET', f'/streams/{stream}?{query}')
         t1 = time.monotonic_ns()

@@ -57,6 +57,7 @@ put() {
     esdb-append -S "$1" -q --timeout 30s -t Number --data-json "$2" numbers
 }
 
+# numbers NODE: those that its store has, whether or not the node is in touch.
 numbers() {
-    esdb-read -S "$1" numbers | jq .data | xargs
+    esdb-read -S "$1" --no-warn stale-node numbers | jq .data | xargs
 }

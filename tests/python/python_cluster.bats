@@ -53,7 +53,7 @@ END
 import libesdb
 from pytest import raises
 
-b = libesdb.Store("b", readonly=True, timeout=0.05)
+b = libesdb.Store("b", readonly=True, timeout=0.05, no_warn="stale-node")
 for read in b.load, b.read, b.follow, b.fold, b.seen, b.load_snapshot:
     read("t")
     raises(libesdb.Unavailable, read, "t", consistent=True)

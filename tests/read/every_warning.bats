@@ -187,10 +187,11 @@ LONG_STATE='reduce=.%2B[$event]'
 }
 
 @test "stale-node: a lag is measured on a node whose daemon is stopped" {
-    cluster_start a
+    election_timeout=60s cluster_start a # so that the node does not refuse reads yet
     ESDB_STORE=$PWD/a
     esdb-sub create mail s
     start_server
+    esdb-sub lag
     cluster_stop
     tool_and_address esdb-sub lag
     small_answer '/lag?'

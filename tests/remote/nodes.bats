@@ -147,7 +147,7 @@ has_helpers() {
 }
 
 # bats test_tags=connection
-@test "without a leader anywhere, reads are served, and appends say why they wait" {
+@test "without a leader anywhere, old data is served on request, and appends say why they wait" {
     cluster_start a b c
     serve b c
     both=${at[b]},${at[c]}
@@ -155,7 +155,7 @@ has_helpers() {
     kill_node a
     kill_node c
     wait_for 60 status_has b '^a .*unreachable'
-    assert_equal "$(esdb-read -S "$both" account --count)" 1
+    assert_equal "$(esdb-read -S "$both" account --count --no-warn stale-node)" 1
     run -6 esdb-read -S "$both" account --consistent --timeout 100ms
     run -6 esdb-append -S "$both" --timeout 100ms -t A --no-data s
     assert_output --partial 'nothing was written'
@@ -169,7 +169,7 @@ has_helpers() {
     sed -i '/^election_timeout/d' b.yaml c.yaml
     start_node b
     wait_for 60 status_has b 'no leader'
-    assert_equal "$(esdb-read -S b account --count)" 1
+    assert_equal "$(esdb-read -S b account --count --no-warn stale-node)" 1
     start_node c
     for name in waits cycles single; do wait_for 60 has_lines $name.out 1; done
     assert_equal "$(esdb-read -S b --consistent --timeout 1min s --count)" 3
@@ -206,7 +206,7 @@ runs_tools() {
 # bats test_tags=connection
 @test "nothing is written after the revocation of its token, even through a node that is behind" {
     cluster_start a b c
-    serve b
+    ESDB_NO_WARN=stale-node serve b
     deposit a
     esdb-token keygen admin.key | xargs esdb-token -S a trust
     for name in revoked kept; do esdb-token -S a issue --key admin.key --allow 'stream/*=*' --allow 'snapshot/*=*' >$name; done

@@ -57,7 +57,7 @@ sql() {
     events 3 s | esdb-append -q -S a --timeout 60s
     run -0 sql "SELECT count(*) FROM esdb_events('b', '', '', 'consistent')" "SELECT count FROM esdb_streams('b', 'consistent')" \
         "SELECT count(*) FROM esdb_end('b', 'consistent'), esdb_events('b', '', bookmark)" \
-        "SELECT count(*) FROM esdb_subscriptions('b', 'consistent')" "SELECT count(*) FROM esdb_events('c')"
+        "SELECT count(*) FROM esdb_subscriptions('b', 'consistent')" "SELECT count(*) FROM esdb_events('c', '', '', 'no-warn=stale-node')"
     assert_output $'3\n3\n3\n0\n0'
     run -1 sql "SELECT count(*) FROM esdb_events('c', '', '', 'consistent')"
     assert_output --partial '(status 6)'

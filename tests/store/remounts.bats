@@ -240,7 +240,7 @@ recovers_on() {
     # shellcheck disable=SC2016 # for the inner shell
     hiding /sys/fs/ext4 sh -c 'mkdir "$0" && exec "$@"' "/sys/fs/ext4/${LOOP##*/}" \
         timeout 60 strace -o trace -e inject=munmap:delay_exit=150000 -E ASAN_OPTIONS=detect_leaks=0 \
-        esdb-read -S volume/a --all --count >count 3>&- &
+        esdb-read -S volume/a --all --count --no-warn stale-node >count 3>&- &
     local reader=$!
     while kill -0 "$reader" 2>/dev/null; do
         timeout 0.5 esdb-append -q -S volume/a -t Late --no-data late 2>/dev/null 3>&- & # sleep: they need not succeed

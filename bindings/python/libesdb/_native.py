@@ -392,6 +392,7 @@ set_lock_timeout = function("set_lock_timeout", None, c_void_p, c_int)
 end_position = function("end_position", c_int, c_void_p, P(c_uint64), P(Error))
 position_at = function("position_at", c_int, c_void_p, c_uint64, P(c_uint64), P(Error))
 confirm = function("confirm", c_int, c_void_p, c_int, P(Error))
+wait_in_touch = function("wait_in_touch", c_int, c_void_p, c_int, P(Error))
 
 batch_open = function("batch_open", c_int, P(c_void_p))
 batch_close = function("batch_close", None, c_void_p)

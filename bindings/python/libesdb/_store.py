@@ -185,6 +185,7 @@ class Store:
 
     `timeout` is how many seconds a call waits for a lock or for the cluster before it raises Unavailable.
     A read that is `consistent` includes everything that any node of a cluster had committed when it began.
+    Any read raises Unavailable on a node that stays out of touch with its cluster, unless `no_warn` has "stale-node".
 
     A warning that is a failure raises Incomplete, unless `no_warn` names it; see esdb-warnings(7). With `strict`, so does a
     note that doubts a result. An append raises it only before it writes, and a reader or subscription is closed by it.
@@ -631,6 +632,7 @@ class Store:
         """The position that the next event will get."""
         end = c_uint64()
         with self._borrow(consistent) as handle:
+            call(c.wait_in_touch, handle.db, self._pool.timeout_ms)
             call(c.end_position, handle.db, end)
         return end.value
 
