@@ -131,6 +131,12 @@ static int save_vote(struct rd_daemon *d, const struct rep_action *a) {
     return 0;
 }
 
+/* A reader that is shown a frame which the live index lacks indexes the whole segment for itself. A leader indexes its frames as it
+ * writes them. */
+static int index_new_frames(struct rd_host *host) {
+    return host->leads ? 0 : rd_log_index(host->log, host->err);
+}
+
 static int act(struct rd_daemon *d, const struct rep_action *a) {
     int rc = 0;
     switch (a->type) {
@@ -151,7 +157,9 @@ static int act(struct rd_daemon *d, const struct rep_action *a) {
     case REP_ACT_SEND:
         return rd_outgoing_add(d, a);
     case REP_ACT_COMMIT:
-        rc = rd_log_publish(d->host.log, a->index, d->host.err);
+        rc = index_new_frames(&d->host);
+        if (rc == 0)
+            rc = rd_log_publish(d->host.log, a->index, d->host.err);
         if (rc == 0) {
             rd_requests_committed(&d->requests);
             rd_reads_committed(&d->reads);
@@ -270,13 +278,7 @@ static uint64_t first_needed(struct rd_members *m) {
     return needed;
 }
 
-/* Work that speeds up reading. */
-static void keep_indexes(struct rd_daemon *d) {
-    int rc = d->host.leads ? 0 : rd_log_index(d->host.log, d->host.err);
-    if (rc < 0) {
-        rd_stop(&d->host, rc);
-        return;
-    }
+static void seal_closed_segments(struct rd_daemon *d) {
     if (d->host.sealing || !rd_log_must_seal(d->host.log))
         return;
     d->seal.data = d;
@@ -295,9 +297,7 @@ static void housekeeping(uv_timer_t *timer) {
         rd_stop(&d->host, rc);
     if (!d->host.log || d->host.stopping)
         return;
-    keep_indexes(d);
-    if (d->host.stopping)
-        return;
+    seal_closed_segments(d);
     rd_healer_tick(d->healer);
     if (!d->host.stopping)
         keep_trail(&d->host);
@@ -341,6 +341,9 @@ static void pump(uv_prepare_t *prepare) {
     if (!d->host.stopping && (!d->host.disk.has_room || rd_disk_is_full(&d->host)))
         rd_log_close_sealed(d->host.log, first_needed(&d->members), d->members.cluster.db, d->host.sealing);
     begin_sync(d);
+    if (!d->host.stopping &&
+        (rc = index_new_frames(&d->host)) < 0) /* beside the sync, so that no commit waits for it */
+        rd_stop(&d->host, rc);
 }
 
 /* A leader transfers leadership before it shuts down, so that the others need not wait for a timeout. */

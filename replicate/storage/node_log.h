@@ -95,7 +95,7 @@ esdb *rd_log_db(const struct rd_log *l);
 /* Runs in another thread, one call at a time: syncs everything written, up to *upto. */
 int rd_log_sync(struct rd_log *l, uint64_t *upto, struct esdb_error *err);
 
-/* Called periodically on a follower: indexes new frames for readers. */
+/* For a follower: indexes new frames for readers. Costs nothing if there are none. */
 int rd_log_index(struct rd_log *l, struct esdb_error *err);
 
 /* Runs in another thread: builds missing indexes of closed segments. They are derived files, so failures are retried
