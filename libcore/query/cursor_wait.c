@@ -52,6 +52,14 @@ static int check_not_older(const esdb_cursor *c, const struct es_horizon *v, str
                    c->db->path);
 }
 
+/* A store that is being moved away fails in many ways, and the move is the cause to report. */
+static int find_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    const int rc = es_horizon(db, out, &why);
+    const int moved = rc < 0 ? es_check_directory(db, err) : 0;
+    return moved < 0 ? moved : es_pass_on(err, rc, &why);
+}
+
 int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int timeout_ms, struct esdb_error *err) {
     if (es_select_waiting(&c->select) && c->left > 0)
         return 0;
@@ -70,7 +78,7 @@ int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int t
         const struct es_wakeup wakeup = es_wakeup_by_any_commit(c->db);
         bool sure = es_head_valid(c->db); /* else frames that may not be durable are not shown for a while */
         es_release_replaced(c->db);
-        int rc = es_horizon(c->db, &v, err);
+        int rc = find_horizon(c->db, &v, err);
         if (rc < 0)
             return rc;
         if (es_scan_is_behind(&c->scan, &v))
