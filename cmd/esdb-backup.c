@@ -16,14 +16,15 @@
 
 static const struct es_option options[] = {
     {0, "copy", NULL, .help = "copy all files instead of using hard links or reflinks"},
-    {0, "with-archive", NULL, .help = "include the archives in directories outside the store; TARGET remembers this"},
+    {0, "no-archive", NULL, .help = "leave out the archives outside the store; TARGET remembers this"},
+    {0, "with-archive", NULL, .help = "undo --no-archive; this is the default for a new TARGET"},
     {'o', "tar", "FILE", .help = "write a tar archive instead; - is standard output",
      .other_names = "--output --out --file -f"},
     {0, "name", "NAME", .help = "with --tar: the directory in the archive (default: that of the store)"},
     {0, "compress", "[CODEC]", "with --tar: compress it with zstd (default) or lz4, optionally with :LEVEL",
      .other_names = "--gzip --zstd -z"},
     {0, "verify", NULL, .help = "check a backup against its manifest"},
-    {0, "check", "AGE", .help = "exit 9 if the store's backup is older than AGE"},
+    {0, "check", "AGE", .help = "exit 9 if the store's backup is older than AGE, or lacks archives"},
     {'q', "quiet", NULL, .help = "print no summary"},
     {0, "json", NULL, .help = "print the summary as a JSON object"},
     {0},
@@ -64,7 +65,7 @@ static const struct cmd_tool tool = {
                 "restore [options] [--to WHEN] [--archive=DIR] BACKUP TARGET\n"
                 "restore --salvage [options] DAMAGED TARGET",
     .summary = "make and restore backups of a store in use",
-    .main_options = "with-archive follow tar verify to salvage store",
+    .main_options = "no-archive follow tar verify to salvage store",
     .examples = "# later runs copy the active segment and new or rewritten ones\n"
                 "esdb-backup -S shop shop.backup\n"
                 "esdb-backup --verify shop.backup\n"
@@ -84,14 +85,13 @@ static const struct cmd_tool tool = {
         "A backup is a read-only directory in the format of a store, with everything committed when it began.\n"
         "Writers can continue meanwhile. On the same file system, sealed segments are hard links, so damage to the\n"
         "store affects the backup too: keep another one on another disk, or use --copy.\n"
-        "The store's own archives are included, and others with --with-archive; if one is lacking, the exit status is "
-        "9.\n"
+        "Archives are included, also from directories outside the store; if one is lacking, the exit status is 9.\n"
         "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
         "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
         "A restored store starts a new history, and cannot be merged with the original.\n"
-        "--follow sends only new events, and includes the store's own archives. Its TARGET is read by restore, list "
-        "and\n"
-        "--verify. With 'exec:esdb-rclone REMOTE:PATH' it is on S3, SFTP or whatever else rclone reaches.",
+        "--follow sends only new events, and leaves outside archives to an ordinary backup. restore, list and "
+        "--verify\n"
+        "read its TARGET. With 'exec:esdb-rclone REMOTE:PATH' it is on S3, SFTP or whatever else rclone reaches.",
     .groups = groups,
     .statuses = CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(3) | CMD_STATUS(4) | CMD_STATUS(5) |
                 CMD_STATUS(9) | CMD_STATUS(6) | CMD_STATUS(7),
@@ -123,11 +123,11 @@ static int finish(struct request *q, int rc, const struct esdb_backup_result *r,
 }
 
 static int back_up(struct request *q, const char *target) {
-    const bool with_archive = cmd_has("with-archive") || es_backup_has_outside_archives(target);
     struct es_backup_outcome outcome = {0};
-    struct es_backup_request request = {
+    const struct es_backup_request request = {
         .o = {.copy = cmd_has("copy"), .progress = show_progress, .context = &q->progress},
-        .with_archive = with_archive,
+        .outside = cmd_backup_outside_archives(),
+        .configured_archive = cmd_configured_archive(),
         .outcome = &outcome};
     struct esdb_backup_result r = {0};
     struct esdb_error err = {0};
@@ -136,16 +136,12 @@ static int back_up(struct request *q, const char *target) {
     if (status != 0)
         return status;
     uint64_t began_us = cmd_backup_begin(db);
-    if (with_archive)
-        request.configured_archive = cmd_configured_archive();
-    else
-        cmd_backup_tell_places(db);
     cmd_progress_begin(&q->progress, "backed up");
     int rc = es_backup(db, target, &request, &r, &err);
     const bool is_made = rc == 0 || rc == ESDB_EINCOMPLETE;
     cmd_progress_end(&q->progress);
-    if (is_made && !outcome.lacks_requested)
-        es_note_backup(db, began_us, r.end_position);
+    if (is_made)
+        es_note_backup(db, began_us, r.end_position, &outcome);
     if (is_made && !q->quiet)
         cmd_backup_summary(target, &r, &outcome, q->json);
     status = cmd_backup_report(rc, &err);
@@ -224,6 +220,9 @@ static int restore(struct request *q, const char *target) {
         cmd_backup_tell_configured(target, how.archive);
     if (status == 0 && !how.o.erasures && !q->salvage)
         status = check_revocations(target);
+    if (rc == 0 && !es_backup_has_outside_archives(q->backup.where) &&
+        !es_backup_declines_outside_archives(q->backup.where))
+        cmd_backup_check_directories(target);
     if (status == 0)
         status = cmd_report(rc, &err);
     return status == 0 && losses > 0 ? ES_EXIT_INCOMPLETE : status;
@@ -263,9 +262,11 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
          ""},
         {cmd_has("check"), CHECK, 0, "--check", "no TARGET", "check quiet store", "", ""},
         {cmd_has("verify"), VERIFY, 1, "--verify", "one BACKUP", "verify quiet json", "history store", ""},
-        {cmd_has("follow"), FOLLOW, 1, "--follow", "one TARGET", "follow once interval keep quiet json store", "", ""},
-        {cmd_has("tar"), TAR, 0, "--tar", "no TARGET", "tar with-archive name compress quiet json store", "", ""},
-        {true, BACK_UP, 1, "an ordinary backup", "one TARGET", "copy with-archive quiet json store", "", ""},
+        {cmd_has("follow"), FOLLOW, 1, "--follow", "one TARGET",
+         "follow once interval keep with-archive no-archive quiet json store", "", ""},
+        {cmd_has("tar"), TAR, 0, "--tar", "no TARGET", "tar with-archive no-archive name compress quiet json store", "",
+         ""},
+        {true, BACK_UP, 1, "an ordinary backup", "one TARGET", "copy with-archive no-archive quiet json store", "", ""},
     };
     const struct form *form = forms;
     while (!form->applies)
@@ -273,7 +274,7 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
     if (args->count == 2 && strcmp(word, "verify") == 0)
         cmd_usage_error("unknown action 'verify'; use --verify BACKUP");
     if (!restores && cmd_was_given("archive"))
-        cmd_usage_error("--archive requires restore; a backup includes outside archives with --with-archive");
+        cmd_usage_error("--archive requires restore; a backup finds the directories of archives by itself");
     if (args->count == form->operands + 1 && !cmd_was_given("store") && form->action != CHECK &&
         es_has_word(form->options, "store"))
         cmd_usage_error("%s takes %s; name the store with -S STORE", form->name, form->usage);
@@ -334,6 +335,7 @@ static void parse(struct request *q, const struct cmd_args *args) {
     cmd_require("name", "tar");
     cmd_require("no-erasures", "to");
     cmd_refuse_both("no-erasures", "erasures");
+    cmd_refuse_both("no-archive", "with-archive");
     cmd_refuse_both("once", "interval");
     cmd_refuse_both("history", "store");
     *t = (struct es_target){.limits.stop = CMD_STOP_FLAG, .progress = show_progress, .context = &q->progress};

@@ -25,7 +25,8 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
  * *out says what else is known of it. */
 struct cmd_earlier_tar {
     const char *reason_to_keep; /* a static text that says what the file is; NULL: it may be replaced */
-    bool with_archive;          /* it is a backup of this store that was made with --with-archive */
+    bool is_backup;
+    bool no_archive; /* it is a backup of this store that was made with --no-archive */
 };
 int cmd_backup_check_earlier_tar(esdb *db, const char *file, struct cmd_earlier_tar *out);
 
@@ -36,8 +37,11 @@ bool cmd_backup_needs_earlier_tar(const struct es_backup_source *s, const char *
  * Returns the time for es_note_backup(). */
 uint64_t cmd_backup_begin(esdb *db);
 
-/* Names the locations of archives that a backup leaves out. With --quiet, only a person is told, and only of directories. */
-void cmd_backup_tell_places(esdb *db);
+/* Returns what the options say about the archives outside the store. */
+enum es_outside_archives cmd_backup_outside_archives(void);
+
+/* After the restore of a backup that lacks the archives outside the store: gives a failure if their directory is lost too. */
+void cmd_backup_check_directories(const char *store);
 
 /* After the restore of a backup that includes outside archives, or with --archive: says how the new store takes over their
  * directories, or stops using them. `archive` is the directory of that option, or NULL. */

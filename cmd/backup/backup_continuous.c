@@ -14,9 +14,10 @@
 #include "libcore/ops/own_node.h"
 #include "libcore/retention/erased_remains.h"
 
-#define LOOK_AGAIN_MS 200u  /* for what is not listed yet */
-#define RETRY_MAX_MS 30000u /* the pause doubles with each failure */
-#define SLEEP_MAX_MS 1000u  /* a signal that comes just before a sleep is noticed after it */
+#define LOOK_AGAIN_MS 200u      /* for what is not listed yet */
+#define RETRY_MAX_MS 30000u     /* the pause doubles with each failure */
+#define OUTSIDE_CHECK_MS 60000u /* how often a running backup asks whether the archives outside the store are covered */
+#define SLEEP_MAX_MS 1000u      /* a signal that comes just before a sleep is noticed after it */
 
 static void put_time(const char *before, uint64_t epoch_us) {
     if (epoch_us == 0)
@@ -105,6 +106,40 @@ static int report_early_stop(const struct es_target *t) {
     return ES_EXIT_UNAVAILABLE;
 }
 
+/* The store is opened anew, as for each pass. */
+static int check_outside(const struct es_target *t, struct esdb_error *err) {
+    const char *path = NULL;
+    esdb *db;
+    (void)cmd_store_path(&path);
+    int rc = esdb_open(path, ESDB_READ, &db, err);
+    if (rc < 0)
+        return rc;
+    rc = es_continuous_check_outside(db, t->where, err);
+    esdb_close(db);
+    return rc;
+}
+
+static int report_outside(const struct es_target *t) {
+    struct esdb_error err = {0};
+    return cmd_report(check_outside(t, &err), &err);
+}
+
+struct outside_watch {
+    uint64_t next_ms;
+    bool has_told;
+};
+
+/* This is no warning, because --strict would end the backup of the log. */
+static void watch_outside(struct outside_watch *w, const struct es_target *t) {
+    struct esdb_error err = {0};
+    if (es_monotonic_ms() < w->next_ms)
+        return;
+    const bool lacks_archives = check_outside(t, &err) == ESDB_EINCOMPLETE;
+    if (lacks_archives && !w->has_told)
+        cmd_message("%s", err.text);
+    *w = (struct outside_watch){es_monotonic_ms() + OUTSIDE_CHECK_MS, lacks_archives};
+}
+
 static int make_last_pass(struct es_backup_follower *f, struct es_target *t, struct es_history *h) {
     struct esdb_error err = {0};
     cmd_stopped = 0;               /* a second signal ends this too */
@@ -113,12 +148,15 @@ static int make_last_pass(struct es_backup_follower *f, struct es_target *t, str
     if (rc >= 0)
         rc = send_all(f, h, &err);
     int status = conclude(t, rc, "backed up", h, &err);
-    return status == 0 && es_backup_follower_is_stale(f) ? report_early_stop(t) : status;
+    if (status != 0)
+        return status;
+    return es_backup_follower_is_stale(f) ? report_early_stop(t) : report_outside(t);
 }
 
 static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t interval_ms) {
     struct es_history h = {0};
     struct es_history last_success = {0};
+    struct outside_watch outside = {0};
     uint64_t retry_ms = 0; /* 0: the latest pass has not failed */
     cmd_notify("READY=1");
     while (!cmd_stopped) {
@@ -135,6 +173,7 @@ static int follow(struct es_backup_follower *f, struct es_target *t, uint64_t in
             if (should_print(&h, &last_success, was_failing))
                 print_summary("backed up", &h);
             cmd_out_flush(cmd_stdout());
+            watch_outside(&outside, t);
             last_success = h;
             retry_ms = 0;
             rc = es_backup_follower_tidy(f, next_pass_ms, &err);
@@ -170,7 +209,7 @@ static int follow_once(struct es_backup_follower *f, const struct es_target *t) 
         cmd_message(ES_LACKS_ARCHIVES);
         return ES_EXIT_INCOMPLETE;
     }
-    return cmd_report(rc, &err);
+    return rc == 0 ? report_outside(t) : cmd_report(rc, &err);
 }
 
 /* --once --keep 0 is the way to purge a target, but the target gets the store's files as they are. Returns an exit status. */
@@ -201,11 +240,9 @@ int cmd_backup_follow(struct es_target *t) {
         return status;
     if (!es_is_node(db)) /* a node is asked in every pass */
         cmd_backup_begin(db);
-    if (!cmd_has("quiet"))
-        cmd_backup_tell_places(db);
     const int purge_status = cmd_has("once") && t->keep_us == 0 ? check_purge(db) : 0;
     esdb_close(db);
-    struct es_backup_follower *f = es_backup_follower_new(path, t);
+    struct es_backup_follower *f = es_backup_follower_new(path, t, cmd_backup_outside_archives());
     if (!f)
         return cmd_report(-ENOMEM, &(struct esdb_error){0});
     cmd_catch_signals();
@@ -271,6 +308,8 @@ int cmd_backup_drill(const struct es_target *t) {
     }
     cmd_progress_begin(t->context, "verified");
     int rc = es_continuous_verify(t, db, &h, &err);
+    if (rc == 0 && db)
+        rc = es_continuous_check_outside(db, t->where, &err);
     int status = conclude(t, rc, "ok", &h, &err);
     if (status == ES_EXIT_DAMAGED)
         cmd_message("to mend it from the store, delete any damaged objects, and start --follow again");
@@ -301,11 +340,14 @@ int cmd_backup_check_age(uint64_t age_us) {
         bool is_old = es_backup_is_older(b, age_us);
         if (!es_backup_counts(&f, i))
             continue;
-        if (is_old)
+        const char *fault = b->lacks_archives ? "incomplete" : is_old ? "too old" : NULL;
+        if (fault)
             status = ES_EXIT_INCOMPLETE;
-        if (is_old || !cmd_has("quiet"))
-            cmd_out_printf(cmd_stdout(), "%s: %s\n", is_old ? "too old" : "ok", b->text);
-        if (b->success_us == 0)
+        if (fault || !cmd_has("quiet"))
+            cmd_out_printf(cmd_stdout(), "%s: %s\n", fault ? fault : "ok", b->text);
+        if (b->lacks_archives)
+            cmd_message("%s", f.uncovered.text);
+        if (b->success_us == 0 && b->is_continuous)
             cmd_message("if that target was a mistake, remove backup-state/%s from the store", ES_SHELL_WORD(b->name));
     }
     return status;

@@ -75,6 +75,16 @@ static void show_progress(void *context, uint64_t done, uint64_t total) {
     cmd_progress_update(&a->progress, done, total, true);
 }
 
+/* Of a pipe, nothing is known. */
+static uint64_t room(void *context) {
+    const struct archive *a = context;
+    const int fd = a->fd < 0 ? STDOUT_FILENO : a->fd;
+    struct stat st;
+    if (a->fd < 0)
+        cmd_out_flush(cmd_stdout());
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? es_disk_available(fd) : UINT64_MAX;
+}
+
 static void judge_earlier(void *context, const struct es_backup_source *s) {
     struct archive *a = context;
     if (a->file && !a->earlier.reason_to_keep && cmd_backup_needs_earlier_tar(s, a->file))
@@ -94,15 +104,15 @@ static const char *directory_of(const char *file, char path[PATH_MAX]) {
 }
 
 static int write_archive(esdb *db, struct archive *a, const char *name, struct esdb_backup_result *r) {
-    const bool with_archive = cmd_has("with-archive") || a->earlier.with_archive;
+    const bool remembers = a->earlier.no_archive && cmd_backup_outside_archives() == ES_OUTSIDE_AS_BEFORE;
     const struct es_backup_request request = {.o = {.progress = show_progress, .context = a},
-                                              .with_archive = with_archive,
+                                              .outside =
+                                                  remembers ? ES_OUTSIDE_LEFT_OUT : cmd_backup_outside_archives(),
+                                              .room = room,
                                               .on_gaps = judge_earlier,
                                               .outcome = &a->outcome,
-                                              .configured_archive = with_archive ? cmd_configured_archive() : NULL};
+                                              .configured_archive = cmd_configured_archive()};
     struct esdb_error err = {0};
-    if (!with_archive)
-        cmd_backup_tell_places(db);
     cmd_progress_begin(&a->progress, "backed up");
     int rc = a->codec ? write_compressed(db, a, name, &request, r, &err) : write_tar(db, a, name, &request, r, &err);
     cmd_progress_end(&a->progress);
@@ -229,8 +239,9 @@ int cmd_backup_tar(const char *file, const char *name, const struct esdb_codec *
     if (!name)
         name = name_of(esdb_path(db), real);
     status = to_stdout ? write_archive(db, &a, name, &r) : write_file(db, &a, file, name, &r);
-    if (status == 0 && !a.outcome.lacks_requested)
-        es_note_backup(db, began_us, r.end_position);
+    a.outcome.drops_outside = a.outcome.no_archive && a.earlier.is_backup && !a.earlier.no_archive;
+    if (status == 0)
+        es_note_backup(db, began_us, r.end_position, &a.outcome);
     if (status == 0 && !to_stdout && !quiet)
         cmd_backup_summary(file, &r, &a.outcome, json);
     if (status == 0)

@@ -13,22 +13,40 @@
 #include "libcore/archive/locations/locations.h"
 #include "libcore/base/shell_word.h"
 
-#define LEFT_OUT "the archives in %s are not checked, and are not part of a backup"
-#define LEFT_OUT_DIRECTORY LEFT_OUT ", unless it is an ordinary one with --with-archive"
-
-static int tell_place(void *context, const char *where) {
-    const bool is_command = fmt_begins(where, "exec:");
-    (void)context;
-    if (!cmd_has("quiet"))
-        cmd_message(is_command ? LEFT_OUT "; copy them separately" : LEFT_OUT_DIRECTORY, where);
-    else if (!is_command)
-        es_hint(LEFT_OUT_DIRECTORY, where);
-    return 0;
+enum es_outside_archives cmd_backup_outside_archives(void) {
+    if (cmd_has("no-archive"))
+        return ES_OUTSIDE_LEFT_OUT;
+    return cmd_has("with-archive") ? ES_OUTSIDE_WANTED : ES_OUTSIDE_AS_BEFORE;
 }
 
-void cmd_backup_tell_places(esdb *db) {
-    if (!cmd_has("quiet") || es_is_watched())
-        (void)esdb_archive_places(db, NULL, tell_place, NULL, NULL);
+/* Returns a directory that shows no archives, or NULL. A command is not run, so it may have everything. */
+static const char *find_lost_directory(const struct es_archive_audit *audit) {
+    const char *lost = NULL;
+    for (size_t i = 1; i < audit->place_count; i++) {
+        const struct es_audit_place *p = &audit->places[i];
+        if (fmt_begins(p->where, "exec:"))
+            return NULL;
+        if (p->present == 0 && p->state != ES_PLACE_UNUSED)
+            lost = p->where;
+    }
+    return lost;
+}
+
+void cmd_backup_check_directories(const char *store) {
+    const struct es_audit_request request = {.depth = ES_AUDIT_KEYS, .follows_policies = true};
+    struct es_archive_audit audit;
+    esdb *db;
+    if (esdb_open(store, ESDB_READ, &db, NULL) != 0)
+        return;
+    const bool lacks_some = es_archive_audit(db, &request, &audit, NULL) == 0 && audit.finding_count > 0;
+    const char *lost = lacks_some ? find_lost_directory(&audit) : NULL;
+    if (lost)
+        es_failure(ES_WARN_MISSING_ARCHIVES,
+                   "%s was restored without the archives of %s, which are neither there nor in this backup; put them "
+                   "back, or take them from an ordinary backup with esdb-verify --repair --from-backup",
+                   store, lost);
+    es_archive_audit_release(&audit);
+    esdb_close(db);
 }
 
 static void advise_relocation(esdb *db, const char *store, const char *to) {
@@ -79,9 +97,7 @@ void cmd_backup_tell_last_step(const char *store, const char *archive) {
     snprintf(own, sizeof own, "%s/archive", path);
     const bool uses_outside = archive && realpath(archive, outside) && is_recorded(db, outside);
     if (uses_outside)
-        cmd_message(
-            "the store reads archives in %s, so keep that directory, and back up with --with-archive from now on",
-            outside);
+        cmd_message("the store reads archives in %s, so keep that directory", outside);
     advise_relocation(db, path, uses_outside ? outside : own);
     advise_policies(db, path, uses_outside ? outside : NULL);
     if (uses_outside && !es_archive_is_by_policy(db, outside))

@@ -1,7 +1,7 @@
 /* earlier_tar.c: compares the store with the file that esdb-backup --tar is about to replace.
  *
  * The manifest is at the end of the archive, which is expensive to reach if that is compressed. But the first file, store.yaml,
- * notes the last frame and --with-archive too, and normally the store confirms that frame. Only otherwise is the archive compared
+ * notes the last frame and --no-archive too, and normally the store confirms that frame. Only otherwise is the archive compared
  * as a directory would be. */
 #include <stdlib.h>
 
@@ -14,10 +14,9 @@
 
 /* What the first lines of store.yaml repeat of the manifest. */
 struct notes {
-    bool has_end;    /* archives of esdb 0.4 lack it */
-    bool has_option; /* and those up to 1.3 lack this */
+    bool has_end; /* archives of esdb 0.4 lack it */
     struct es_listed_end end;
-    int with_archive;
+    int no_archive;
 };
 
 static struct notes read_notes(struct cmd_tar_reader *r) {
@@ -27,9 +26,8 @@ static struct notes read_notes(struct cmd_tar_reader *r) {
     if (!cmd_tar_find(r, "store.yaml", &size) ||
         !cmd_tar_read(r, text, size < sizeof text ? (size_t)size : sizeof text - 1))
         return n;
-    const int count = sscanf(text, ES_END_NOTE ES_OPTION_NOTE, &n.end.index, &n.end.checksum, &n.with_archive);
+    const int count = sscanf(text, ES_END_NOTE ES_OPTION_NOTE, &n.end.index, &n.end.checksum, &n.no_archive);
     n.has_end = count >= 2;
-    n.has_option = count == 3;
     return n;
 }
 
@@ -89,15 +87,13 @@ static int check_archive(esdb *db, const char *file, struct cmd_tar_reader *r, s
     const struct notes noted = read_notes(r);
     const bool is_confirmed = noted.has_end && es_store_confirms_end(db, noted.end);
     int status = 0;
-    out->with_archive = noted.with_archive != 0;
-    if (is_confirmed && noted.has_option)
+    out->is_backup = noted.has_end;
+    out->no_archive = noted.no_archive != 0;
+    if (is_confirmed)
         return 0;
-    const bool is_open = open_backup(r, file, &b);
-    if (is_open)
-        out->with_archive = b.contents.with_archive != 0;
-    if (is_open && !is_confirmed)
+    if (open_backup(r, file, &b))
         status = compare(db, file, &b, out);
-    else if (noted.has_end && !is_confirmed)
+    else if (noted.has_end)
         out->reason_to_keep = "a damaged backup, which may have events that the store lacks";
     es_backup_reader_release(&b);
     return status;

@@ -62,8 +62,8 @@ static void report_losses(struct doctor *d, const struct es_archive_audit *audit
         f.advice = "Take what is lost from the backup, into the store's own directory:";
         f.command = cmd_doctor_repair_command(d, backup);
     } else if (place > 0) {
-        f.advice = "Put the file back from your own copy of it. If you have a backup that was made with "
-                   "--with-archive, run esdb-doctor again with --backup WHERE.";
+        f.advice = "Put the file back from your own copy of it. If you have an ordinary backup, run esdb-doctor again "
+                   "with --backup WHERE.";
     } else if (d->is_node && d->backup_count == 0) {
         f.advice = "esdb-raftd fetches it if another node has it. Otherwise run esdb-doctor again with --backup WHERE.";
     } else {
@@ -165,8 +165,7 @@ static void report_place(struct doctor *d, const struct es_audit_place *p, bool 
                 "%s If you have moved the archives to a directory NEW, run esdb-archive relocate -S %s %s NEW.",
                 f.advice, d->store, cmd_doctor_word(p->where));
         if (is_inherited && p->where[0] == '/')
-            f.advice = cmd_doctor_text("%s If the backup was made with --with-archive, NEW is %s/archive.", f.advice,
-                                       d->store);
+            f.advice = cmd_doctor_text("%s If the backup included them, NEW is %s/archive.", f.advice, d->store);
         if (!is_own) {
             f.loss = "if this place is lost for good, give up all events that were archived there:";
             f.last_resort =
@@ -185,13 +184,8 @@ static void report_contents(struct doctor *d, const struct es_archive_audit *aud
         struct doctor_finding f = {.state = DOCTOR_OK};
         f.text = cmd_doctor_text("%s%s in %s", cmd_doctor_count(p->present, "archive"), size,
                                  i == 0 ? "the store" : p->where);
-        if (i > 0 && fmt_begins(p->where, "exec:")) {
+        if (i > 0 && fmt_begins(p->where, "exec:"))
             f.text = cmd_doctor_text("%s, which no backup includes", f.text);
-        } else if (i > 0 && !find_backup_of(d, p->where)) {
-            f.state = DOCTOR_NOTE;
-            f.text = cmd_doctor_text("%s, which no backup includes unless it is made with --with-archive", f.text);
-            f.advice = "If you have such a backup, name it with --backup WHERE.";
-        }
         cmd_doctor_report(d, f);
     }
 }

@@ -266,7 +266,8 @@ static void report_named(struct doctor *d, const struct doctor_backup *b) {
         f.advice = "Wait for that. If esdb-backup --follow is not running, start it.";
     } else if (b->fault.code == ESDB_EINCOMPLETE && b->kind == DOCTOR_ORDINARY) {
         f.text = b->fault.text;
-        f.advice = "Keep this backup. Make the directory of those archives available, and back up to it again.";
+        f.advice = "Keep this backup. Make the directory of those archives available, and back up to it again. If they "
+                   "are on tape or behind a command, add --no-archive.";
     } else if (b->fault.code == ESDB_ECORRUPT || b->fault.code == ESDB_EINCOMPLETE) {
         f.state = DOCTOR_DAMAGED;
         f.text = b->fault.text;
@@ -309,7 +310,10 @@ static void report_recorded(struct doctor *d, const struct es_backup_figures *b)
     struct doctor_finding f = {DOCTOR_OK, .text = cmd_doctor_text("the backup %s has never succeeded", b->name)};
     if (b->success_us != 0)
         f.text = cmd_doctor_text("the %s last succeeded %s ago", title_of(b), cmd_doctor_age(b->age_us));
-    if (es_backup_is_older(b, d->max_age_us)) {
+    if (b->lacks_archives) {
+        f.state = DOCTOR_WARNING;
+        f.text = cmd_doctor_text("the %s is incomplete: %s", title_of(b), d->figures.uncovered.text);
+    } else if (es_backup_is_older(b, d->max_age_us)) {
         f.state = DOCTOR_WARNING;
         f.advice =
             b->success_us == 0
@@ -318,7 +322,7 @@ static void report_recorded(struct doctor *d, const struct es_backup_figures *b)
     } else if (d->backup_count == 0) {
         f.text = cmd_doctor_text("%s (only --deep --backup WHERE reads its contents)", f.text);
     }
-    if (f.state == DOCTOR_WARNING && b->is_continuous)
+    if (es_backup_is_older(b, d->max_age_us) && b->is_continuous)
         offer_to_forget(d, b, &f);
     cmd_doctor_report(d, f);
 }

@@ -237,6 +237,7 @@ static void put_backups(struct es_buffer *b, const struct es_store_figures *f) {
         es_put_string(b, "name", f->backups[i].name);
         es_put_number(b, "last_success_us", f->backups[i].success_us);
         es_put_number(b, "lag", f->backups[i].lag);
+        es_put_bool(b, "lacks_archives", f->backups[i].lacks_archives);
         es_put_end(b);
     }
     es_put_array_end(b);

@@ -107,8 +107,46 @@ static bool is_lost_since_move(const struct es_archive_tally *t, const char *key
     return is_lost;
 }
 
+struct outside_search {
+    const esdb *db;
+    struct es_coverage copies; /* of the earlier backup, which the store's own folder lacks */
+    struct es_evidence evidence;
+};
+
+static int want_if_outside(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
+    struct outside_search *s = context;
+    const struct es_archive_entry *e = &gap->versions;
+    const uint64_t stream = es_origin_name(s->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
+    (void)err;
+    if (!gap->was_in_store && es_coverage_overlaps(&s->copies, stream, e->from, e->to))
+        es_evidence_want(&s->evidence, s->db, e);
+    return 0;
+}
+
+/* After a failure, the copies stay. */
+void es_archive_tally_search_outside(struct es_archive_tally *t, struct esdb_text keys) {
+    struct outside_search s = {.db = t->db};
+    struct es_archive_entry e;
+    while (es_key_list_next(&keys, &e))
+        if (is_lacking(t, e.key))
+            es_coverage_put(&s.copies, es_origin_name(t->db->settings.user.store_id, ES_ARCHIVE_STREAM(&e)), e.from,
+                            e.to);
+    if (t->has_rules && s.copies.ranges.len > 0 && es_coverage_join(&s.copies, NULL) == 0 &&
+        es_coverage_each_gap(&t->have, &t->rules, t->end, want_if_outside, &s, NULL) == 0 &&
+        es_coverage_join(&s.evidence.wanted, NULL) == 0 &&
+        es_evidence_gather_elsewhere(&s.evidence, t->db, NULL, NULL, NULL) == 0) {
+        t->outside = s.evidence.verified;
+        s.evidence.verified = (struct es_coverage){0};
+    }
+    es_evidence_release(&s.evidence);
+    es_coverage_release(&s.copies);
+}
+
 bool es_archive_tally_needs(struct es_archive_tally *t, const char *key) {
     struct es_archive_entry e;
+    if (t->outside.ranges.len > 0 && es_archive_entry_parse(key, &e, NULL) == 0 &&
+        es_archive_is_in_use(&t->rules, &e) && !es_coverage_lacks(&t->outside, &t->rules, &e))
+        return false;
     if (is_lacking(t, key) || is_lost_since_move(t, key))
         return true;
     for (struct esdb_text keys = es_buffer_text(&t->refused); es_key_list_next(&keys, &e);)
@@ -186,5 +224,6 @@ void es_archive_tally_release(struct es_archive_tally *t) {
     es_buffer_release(&t->absent);
     es_buffer_release(&t->warnings);
     es_coverage_release(&t->have);
+    es_coverage_release(&t->outside);
     es_archive_rules_release(&t->rules);
 }

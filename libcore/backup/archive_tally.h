@@ -2,8 +2,8 @@
  *
  *   1. A file is checked before it is copied. One that fails is left out, and the backup goes on.
  *   2. A copy from an earlier run stays for as long as events would be lost without it, or the store's file fails
- *      the check. No copy of a permanently deleted stream stays. That of an archive which was moved out of the store stays
- *      until the archive was verified in its new location.
+ *      the check. No copy of a permanently deleted stream stays. That of an archive which is outside the store stays
+ *      until the archive was verified in its location.
  *   3. What the backup then lacks is found by an audit, and reported. */
 #ifndef ES_BACKUP_ARCHIVE_TALLY_H
 #define ES_BACKUP_ARCHIVE_TALLY_H
@@ -22,7 +22,8 @@ struct es_archive_tally {
     struct es_buffer absent;   /* a key list of what it lacks, which may name versions twice */
     bool is_overtaken;         /* archives were erased or deleted after `end` */
     struct es_coverage have;
-    size_t covered; /* the bytes of `taken` that are in `have` */
+    struct es_coverage outside; /* what belongs outside the store, and was verified there */
+    size_t covered;             /* the bytes of `taken` that are in `have` */
     struct es_archive_rules rules;
     bool has_rules;
 };
@@ -38,6 +39,10 @@ int es_archive_check_source(esdb_archive *own, const char *key, int fd, uint64_t
 /* These note that a file of the store was taken, or that it cannot be. */
 void es_archive_tally_take(struct es_archive_tally *t, const char *key);
 void es_archive_tally_refuse(struct es_archive_tally *t, const char *key, const char *reason);
+
+/* After the store's files, for an earlier backup that may have included the archives outside the store: searches their
+ * directories for those in its key list, so that the backup can drop its copies. */
+void es_archive_tally_search_outside(struct es_archive_tally *t, struct esdb_text keys);
 
 /* After the store's files: the first returns whether an earlier copy must stay, and the second notes that it does. */
 bool es_archive_tally_needs(struct es_archive_tally *t, const char *key);

@@ -6,7 +6,7 @@
  *                       store, and then read and checked. Each backup also rereads some of the kept ones, in rotation,
  *                       and takes damaged ones from the store again
  *   last segment        always copied up to the committed end, because a file with two names must never be written to
- *   archives            those in the store's own folder, or in all its directories (backup_archives.h)
+ *   archives            those in all the store's directories, or only in its own folder (backup_archives.h)
  *   store.yaml          says that the directory is a backup
  *   backup.manifest     written last
  *
@@ -350,6 +350,7 @@ static int write_manifest(struct backup *b) {
 }
 
 static int fill(struct backup *b) {
+    es_backup_choose_archives(&b->from, b->from.r.incremental ? &b->was : NULL);
     es_new_directory_entrust(&b->place);
     b->log = es_new_directory_folder(&b->place, "log");
     b->tables = b->log < 0 ? b->log : es_new_directory_folder(&b->place, "tables");

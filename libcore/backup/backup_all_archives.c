@@ -3,7 +3,10 @@
  * The backup visits the directories in the order of locations.h, and then the backup that it replaces, and takes each intact
  * archive with needed versions that it still lacks. So an earlier copy goes only if it is replaced, or the log no longer needs it.
  *
- * That visit is repeated for each grade of archive_grade.h, so that a worse copy is taken only where there is no better one. */
+ * That visit is repeated for each grade of archive_grade.h, so that a worse copy is taken only where there is no better one.
+ *
+ * If the archives outside the store do not all fit, the backup takes no new one of them. A disk that was filled to the brim would
+ * have no room for the next backup of the log. */
 #include "libcore/archive/archive_audit.h"
 #include "libcore/archive/archive_policy_places.h"
 #include "libcore/archive/locations/locations.h"
@@ -13,6 +16,8 @@
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 #include "libcore/stream/origin.h"
+
+#define OVERHEAD (8u << 10) /* for each archive: the rest of its last block, its folder, and its line of the manifest */
 
 struct gathering {
     struct es_backup_source *from;
@@ -27,7 +32,8 @@ struct gathering {
     struct es_buffer kept, unerased, lacking; /* key lists */
     struct es_buffer obstacles;               /* what this visit could not read: messages, each followed by a NUL */
     bool has_unsearched_location;
-    bool lacks_own; /* some of the lacking archives belong into the store's own folder */
+    bool lacks_room; /* for the archives outside the store */
+    bool lacks_own;  /* some of the lacking archives belong into the store's own folder */
     struct esdb_error *err;
 };
 
@@ -97,6 +103,12 @@ static int copy_file(const struct es_archive_sink *sink, const char *key, int fd
     return rc < 0 ? rc : 0;
 }
 
+/* An earlier copy of that size will almost certainly be reused. */
+static bool takes_room(const struct es_archive_sink *sink, const char *key, const struct stat *st) {
+    const struct es_backup_archive *was = sink->was ? es_manifest_find_archive(sink->was, key) : NULL;
+    return !was || was->size != (uint64_t)st->st_size;
+}
+
 static int consider_file(struct gathering *g, esdb_archive *a, const struct es_archive_entry *e, int fd) {
     const struct es_archive_sink *sink = g->sink;
     const struct es_backup_archive *was = sink->was ? es_manifest_find_archive(sink->was, e->key) : NULL;
@@ -114,6 +126,8 @@ static int consider_file(struct gathering *g, esdb_archive *a, const struct es_a
     if (rc == 1)
         return note_taken(g, a, e, was);
 
+    if (g->lacks_room && !a->own && a != &g->earlier && takes_room(sink, e->key, &st))
+        return 0;
     if (es_archive_grade(&g->grader, a, e, fd, &x, &why) < 0)
         return pass_over_unreadable(g, a, &why);
     if (x.grade > g->accepted) {
@@ -192,6 +206,41 @@ static int visit_all(struct gathering *g) {
     return rc == 0 ? consider_listed(g, &g->earlier, g->sink->earlier) : rc;
 }
 
+/* ---- room ---- */
+
+/* Returns the room that a location's archives take, apart from those in `counted`, to which it adds them. What cannot be read is
+ * left to the visits. */
+static uint64_t measure_location(const struct gathering *g, const struct es_location *l, struct es_coverage *counted) {
+    struct es_buffer list = {0};
+    struct es_archive_entry e;
+    struct stat st;
+    esdb_archive *a = NULL;
+    uint64_t bytes = 0;
+    if (open_location(g->from->db, l, &a, NULL) == 0 && es_key_list_of(a, &list, NULL) == 0) {
+        for (struct esdb_text keys = es_buffer_text(&list); es_key_list_next(&keys, &e);)
+            if ((a->own || es_archive_is_needed(counted, &g->grader.rules, &e)) &&
+                es_fstatat(a->dir, e.key, &st) == 0 && takes_room(g->sink, e.key, &st))
+                bytes += (uint64_t)st.st_size + OVERHEAD;
+        (void)es_coverage_add(counted, a->db, es_buffer_text(&list), NULL);
+    }
+    esdb_archive_close(a);
+    es_buffer_release(&list);
+    return bytes;
+}
+
+/* The next backup is built beside this one, so there must also be room for another copy of the last segment. */
+static bool has_room(const struct gathering *g) {
+    const uint64_t room = g->sink->room(g->sink->context);
+    struct es_coverage counted = {0};
+    uint64_t needed = g->from->visible.end_offset;
+    if (room == UINT64_MAX)
+        return true;
+    for (ES_EACH(es_location, l, g->locations.all))
+        needed += measure_location(g, l, &counted);
+    es_coverage_release(&counted);
+    return needed <= room;
+}
+
 /* ---- the result ---- */
 
 static int note_lacking(void *context, const struct es_archive_gap *gap, struct esdb_error *err) {
@@ -239,19 +288,22 @@ static void warn_of(enum es_warning w, const char *problem, const struct es_buff
         es_warn(w, "%s %s, and %zu more", problem, first.key, more);
 }
 
-/* Every backup needs the archives of the store's own folder, so it would not help to leave out --with-archive. */
+/* Every backup needs the archives of the store's own folder, so it would not help to add --no-archive. */
 static const char *flaw_of(const struct gathering *g) {
     if (g->lacks_own && g->from->db->settings.replicated)
         return "the backup has the whole log, but lacks archives that this node may have yet to copy from another one; "
                "back up again after esdb-cluster wait --healthy, and if they are still missing, run esdb-verify";
     if (g->lacks_own)
         return ES_LACKS_ARCHIVES;
+    if (g->lacking.len > 0 && g->lacks_room)
+        return "the backup has the whole log, but its disk has no room for the archives outside the store; free some "
+               "space, back up to a larger disk, or leave them out with --no-archive";
     if (g->lacking.len > 0 && g->has_unsearched_location)
         return "the backup has the whole log, but lacks archived events; make their directory available, or, if they "
-               "are on tape or behind a command, back up to a new target without --with-archive";
+               "are on tape or behind a command, leave them out with --no-archive";
     if (g->lacking.len > 0)
-        return ES_LACKS_ARCHIVES "; if you keep them on tape, back up to a new target without --with-archive";
-    if (g->unerased.len > 0)
+        return ES_LACKS_ARCHIVES "; if you keep them on tape, leave them out with --no-archive";
+    if (g->unerased.len > 0 && !es_is_accepted(ES_WARN_INCOMPLETE_ERASURE))
         return "the backup is complete, but may hold erased events; finish the erasure as esdb-doctor advises, and "
                "back up again";
     return NULL;
@@ -285,6 +337,7 @@ int es_backup_all_archives(struct es_backup_source *s, const struct es_archive_s
     int rc = es_archive_grader_init(&g.grader, s->db, s->end.position, err);
     if (rc == 0)
         rc = es_locations_load(s->db, s->configured_archive, &g.locations, err);
+    g.lacks_room = rc == 0 && !has_room(&g);
     for (g.accepted = ES_GRADE_CURRENT; rc == 0 && g.has_passed_over && g.accepted < ES_GRADE_FOREIGN; g.accepted++)
         rc = visit_all(&g);
     if (rc == 0)

@@ -129,6 +129,11 @@ static int put(void *context, const char *key, int fd, const struct es_backup_ar
     return rc < 0 ? fail(f, rc, key) : 0;
 }
 
+static uint64_t room(void *context) {
+    const struct filling *f = context;
+    return es_disk_available(f->dir);
+}
+
 /* Like a segment, an archive is read again if it was modified, or if its turn has come. */
 static int check_earlier(const struct filling *f, const char *key, const struct es_backup_archive *a) {
     struct stat st;
@@ -188,7 +193,7 @@ int es_backup_archive_folder(struct es_backup_source *s, int dir, int old, const
         f.old = es_opendirat(old, ES_ARCHIVE_FOLDER);
         rc = es_backup_each_archive(old, add_earlier, &f);
     }
-    const struct es_archive_sink sink = {put, &f, was, es_buffer_text(&f.earlier), f.old, keep};
+    const struct es_archive_sink sink = {put, room, &f, was, es_buffer_text(&f.earlier), f.old, keep};
     if (rc == 0)
         rc = es_backup_archives(s, &sink, err);
     if (rc == 0)

@@ -99,6 +99,7 @@ static int keep_needed(struct taking *t) {
     const size_t taken = es_manifest_archive_count(&t->from->manifest);
     struct es_archive_entry e;
     int rc = 0;
+    es_archive_tally_search_outside(&t->tally, sink->earlier);
     if (taken > 0)
         qsort(listed->at, taken, sizeof(struct es_backup_archive), es_by_number);
     for (struct esdb_text keys = sink->earlier; rc == 0 && es_key_list_next(&keys, &e);) {
@@ -152,8 +153,6 @@ int es_backup_archives(struct es_backup_source *s, const struct es_archive_sink 
     struct taking t = {.from = s, .sink = sink, .tally = {.db = s->db, .end = s->end.position}, .err = err};
     const bool expects_all =
         es_backup_kind_of(s->db) != ES_BACKUP_WITHOUT_ARCHIVES; /* a backup can be backed up, too */
-    if (sink->was && sink->was->with_archive)
-        s->manifest.with_archive = 1;
     if (expects_all || s->manifest.with_archive)
         s->manifest.archive_runs = sink->was ? sink->was->archive_runs + 1 : 1;
     if (s->manifest.with_archive)

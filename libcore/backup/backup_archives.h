@@ -10,6 +10,7 @@
 /* Where the archives go. */
 struct es_archive_sink {
     int (*put)(void *context, const char *key, int fd, const struct es_backup_archive *a);
+    uint64_t (*room)(void *context); /* how many more bytes can be written; UINT64_MAX: that is not known */
     void *context;
     /* Only with an earlier backup: */
     const struct es_backup_manifest *was;

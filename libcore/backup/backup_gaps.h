@@ -1,6 +1,6 @@
 /* backup_gaps.h: finds the archived events that a finished backup lacks.
  *
- * A backup that was made with --with-archive must have every version that its own log records as archived, unless that log
+ * A backup that includes the archives outside its store must have every version that its own log records as archived, unless that log
  * also records that it was erased, has expired or was given up. No directory outside the backup is opened. */
 #ifndef ES_BACKUP_BACKUP_GAPS_H
 #define ES_BACKUP_BACKUP_GAPS_H

@@ -10,9 +10,9 @@
 /* The first line of store.yaml in a tar archive: the index and checksum of the last frame. FORMAT.md section 2. */
 #define ES_END_NOTE "# backup end: %016" PRIx64 " %016" PRIx64 "\n"
 #define ES_END_NOTE_SIZE sizeof "# backup end: 0123456789abcdef 0123456789abcdef\n"
-/* Its second line: with_archive of the manifest, as one digit. */
-#define ES_OPTION_NOTE "# with archive: %1d\n"
-#define ES_OPTION_NOTE_SIZE sizeof "# with archive: 0\n"
+/* Its second line: no_archive of the manifest, as one digit. */
+#define ES_OPTION_NOTE "# no archive: %1d\n"
+#define ES_OPTION_NOTE_SIZE sizeof "# no archive: 0\n"
 
 enum es_backup_relation {
     ES_BACKUP_OF_STORE,  /* the store has every event of it, or records its removal */

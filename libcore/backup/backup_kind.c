@@ -12,11 +12,21 @@ enum es_backup_kind es_backup_kind_of(const esdb *db) {
     return is_older ? ES_BACKUP_WITHOUT_ARCHIVES : ES_BACKUP_WITH_ARCHIVES;
 }
 
-bool es_backup_has_outside_archives(const char *path) {
+/* Returns the numbers of the manifest, without its lists. All are zero if there is none. */
+static struct es_backup_manifest numbers_of_manifest(const char *path) {
     struct es_backup_manifest m = {0};
     int dir = es_open_directory(path);
-    const bool has_them = dir >= 0 && es_manifest_load(dir, path, &m, NULL) == 0 && m.with_archive;
+    if (dir >= 0)
+        (void)es_manifest_load(dir, path, &m, NULL);
     es_manifest_release(&m);
     es_close(&dir);
-    return has_them;
+    return m;
+}
+
+bool es_backup_has_outside_archives(const char *path) {
+    return numbers_of_manifest(path).with_archive != 0;
+}
+
+bool es_backup_declines_outside_archives(const char *path) {
+    return numbers_of_manifest(path).no_archive != 0;
 }

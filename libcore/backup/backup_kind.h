@@ -16,7 +16,10 @@ enum es_backup_kind {
 
 enum es_backup_kind es_backup_kind_of(const esdb *db);
 
-/* Returns whether there is an ordinary backup at the path that was made with --with-archive. */
+/* Returns whether there is an ordinary backup at the path that includes the archives outside its store. */
 bool es_backup_has_outside_archives(const char *path);
+
+/* Returns whether there is one that was made with --no-archive. */
+bool es_backup_declines_outside_archives(const char *path);
 
 #endif

@@ -79,6 +79,8 @@ int es_manifest_print(const struct es_backup_manifest *m, struct es_buffer *out)
         es_buffer_printf(out, "known_end: %016" PRIx64 " %016" PRIx64 "\n", end->index, end->checksum);
     if (m->with_archive > 0)
         es_buffer_printf(out, "with_archive: %" PRIu64 "\n", m->with_archive);
+    if (m->no_archive > 0)
+        es_buffer_printf(out, "no_archive: %" PRIu64 "\n", m->no_archive);
     if (m->archive_runs > 0)
         es_buffer_printf(out, "archive_runs: %" PRIu64 "\n", m->archive_runs);
     for (size_t i = 0; i < es_manifest_archive_count(m); i++) {
@@ -157,6 +159,8 @@ static const char *parse_line(const char *line, struct es_backup_manifest *m, un
         return parse_known_end(value, m);
     if (fmt_text_is(key, "with_archive"))
         return parse_number(value, &m->with_archive);
+    if (fmt_text_is(key, "no_archive"))
+        return parse_number(value, &m->no_archive);
     if (fmt_text_is(key, "archive_runs"))
         return parse_number(value, &m->archive_runs);
     if (fmt_text_is(key, "archive"))

@@ -37,6 +37,7 @@ struct es_backup_manifest {
     struct es_buffer segments;   /* struct es_backup_segment, ascending */
     uint64_t archive_runs;       /* how many backups to this target have included archives; 0: this one does not */
     uint64_t with_archive;       /* 1: this target includes the archives in outside directories */
+    uint64_t no_archive;         /* 1: this target leaves them out, because the user has said so */
     struct es_buffer archives;   /* struct es_backup_archive; ascending once it was parsed */
 };
 

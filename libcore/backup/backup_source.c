@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "libcore/backup/backup_record.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
@@ -14,9 +15,8 @@ int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup
                                    .o = &request->o,
                                    .configured_archive = request->configured_archive,
                                    .outcome = request->outcome,
-                                   .manifest.with_archive = request->with_archive,
+                                   .outside = request->outside,
                                    .start.clock_us = es_clock_us()};
-    s->began_with_erased_data = request->with_archive && es_log_may_have_erased_data(db);
     db->borrowers++; /* or a look-up on the way would follow a merge, and the listed segments would be missing */
     int rc = es_horizon_all(db, &s->visible, err);
     if (rc == 0)
@@ -35,6 +35,22 @@ int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup
             s->total += (uint64_t)st.st_size;
     }
     return 0;
+}
+
+/* A look-up leaves segments open, and a tar stream would keep all of those mapped. So it uses a handle of its own, without which
+ * the backup searches for outside archives in any case. */
+void es_backup_choose_archives(struct es_backup_source *s, const struct es_backup_manifest *was) {
+    struct es_backup_manifest *m = &s->manifest;
+    esdb *store = NULL;
+    m->no_archive = s->outside == ES_OUTSIDE_AS_BEFORE ? was && was->no_archive : s->outside == ES_OUTSIDE_LEFT_OUT;
+    s->drops_outside = m->no_archive && was && !was->no_archive;
+    if (m->no_archive)
+        return;
+    const bool can_ask = esdb_open(s->db->path, ESDB_READ, &store, NULL) == 0 && store->inode == s->db->inode;
+    m->with_archive = s->outside == ES_OUTSIDE_WANTED || (was && was->with_archive) || s->configured_archive ||
+                      !can_ask || es_may_have_outside_archives(store);
+    s->began_with_erased_data = m->with_archive && can_ask && es_log_may_have_erased_data(store);
+    esdb_close(store);
 }
 
 int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *segment) {
@@ -81,7 +97,9 @@ static void warn_of_erased_data(const struct es_backup_source *s) {
 int es_backup_finish(struct es_backup_source *s, int rc, struct esdb_backup_result *out, struct esdb_error *err) {
     if (rc >= 0 && s->outcome)
         *s->outcome = (struct es_backup_outcome){.archives = es_manifest_archive_count(&s->manifest),
-                                                 .lacks_requested = s->manifest.with_archive && s->gaps.len > 0};
+                                                 .lacks_archives = s->gaps.len > 0,
+                                                 .no_archive = s->manifest.no_archive != 0,
+                                                 .drops_outside = s->drops_outside};
     s->db->borrowers--;
     if (rc >= 0 && s->manifest.with_archive)
         warn_of_erased_data(s);

@@ -17,6 +17,7 @@ struct es_backup_gap {
 struct es_backup_source {
     esdb *db;
     const struct esdb_backup_options *o;
+    enum es_outside_archives outside;
     const char *configured_archive;
     struct es_backup_outcome *outcome; /* may be NULL */
     struct es_horizon visible;         /* the backup ends there, even if events are appended meanwhile */
@@ -32,11 +33,16 @@ struct es_backup_source {
     struct es_buffer gaps;       /* struct es_backup_gap */
     int listing_error;           /* why the store has not listed the end */
     bool began_with_erased_data; /* in the log */
+    bool drops_outside;          /* as in struct es_backup_outcome */
 };
 
 /* Call es_backup_finish() in any case. */
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup_request *request,
                     struct esdb_error *err);
+
+/* Before the first segment: decides about the archives outside the store. `was` is the manifest of the backup that is being
+ * replaced, or NULL. */
+void es_backup_choose_archives(struct es_backup_source *s, const struct es_backup_manifest *was);
 
 /* Lists a segment that was taken and counted in the manifest, and reports progress. 0 or -ENOMEM. */
 int es_backup_add(struct es_backup_source *s, const struct es_backup_segment *segment);

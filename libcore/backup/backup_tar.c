@@ -20,6 +20,7 @@
 
 struct stream {
     struct es_backup_source from;
+    const struct es_backup_request *request;
     const char *name;
     struct es_tar tar;
     uint64_t mtime;
@@ -109,6 +110,11 @@ static int put_archive(void *context, const char *key, int fd, const struct es_b
     return rc == 0 ? es_file_each_piece(fd, a->size, put_piece, context) : rc;
 }
 
+static uint64_t room(void *context) {
+    const struct es_backup_request *request = ((const struct stream *)context)->request;
+    return request->room ? request->room(request->o.context) : UINT64_MAX;
+}
+
 static int put_manifest(struct stream *s) {
     struct es_buffer text = {0};
     int rc = es_backup_manifest(&s->from, &text);
@@ -132,13 +138,14 @@ static int put_settings(struct stream *s, const char *settings) {
     const int rc = index > 0 ? es_frame_by_index(s->from.db, index, &end, s->err) : 0;
     if (rc < 0)
         return rc;
-    snprintf(text, sizeof text, ES_END_NOTE ES_OPTION_NOTE "%s", index, end.checksum,
-             s->from.manifest.with_archive != 0, settings);
+    snprintf(text, sizeof text, ES_END_NOTE ES_OPTION_NOTE "%s", index, end.checksum, s->from.manifest.no_archive != 0,
+             settings);
     return put_file(s, "store.yaml", 0600, text, strlen(text));
 }
 
 static int put_all(struct stream *s) {
     char text[SETTINGS_SIZE];
+    es_backup_choose_archives(&s->from, NULL);
     es_backup_settings(&s->from, text, sizeof text);
     int rc = put_directory(s, "");
     if (rc == 0)
@@ -148,7 +155,8 @@ static int put_all(struct stream *s) {
     if (rc == 0)
         rc = put_segments(s);
     if (rc == 0)
-        rc = es_backup_archives(&s->from, &(struct es_archive_sink){.put = put_archive, .context = s}, s->err);
+        rc = es_backup_archives(&s->from, &(struct es_archive_sink){.put = put_archive, .room = room, .context = s},
+                                s->err);
     if (rc == 0)
         rc = update_settings(s, text);
     if (rc == 0)
@@ -160,7 +168,7 @@ static int put_all(struct stream *s) {
 
 int es_backup_tar(esdb *db, const char *name, int (*write)(void *context, const void *bytes, size_t len),
                   const struct es_backup_request *request, struct esdb_backup_result *out, struct esdb_error *err) {
-    struct stream s = {.name = name, .err = err, .mtime = es_clock_us() / 1000000};
+    struct stream s = {.request = request, .name = name, .err = err, .mtime = es_clock_us() / 1000000};
     size_t len = strlen(name);
     if (len == 0 || len > NAME_MAX_TAR || strchr(name, '/') || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return es_fail(err, ESDB_EUSAGE, "'%s' is not a valid directory name for the archive", name);

@@ -6,16 +6,27 @@
 
 struct es_backup_source;
 
+/* What the user says about the archives outside the store. A target remembers it. */
+enum es_outside_archives {
+    ES_OUTSIDE_AS_BEFORE, /* a new target wants them */
+    ES_OUTSIDE_WANTED,    /* --with-archive */
+    ES_OUTSIDE_LEFT_OUT,  /* --no-archive */
+};
+
 /* What struct esdb_backup_result has no room for. */
 struct es_backup_outcome {
     size_t archives;
-    bool lacks_requested; /* it was to include all archives, and lacks some */
+    bool lacks_archives; /* that it was to include */
+    bool no_archive;     /* it leaves out those outside the store */
+    bool drops_outside;  /* and the backup that it has replaced did not */
 };
 
 struct es_backup_request {
     struct esdb_backup_options o;
-    bool with_archive;              /* includes the archives in outside directories; a target remembers this */
+    enum es_outside_archives outside;
     const char *configured_archive; /* defaults.retention.archive; may be NULL */
+    /* May be NULL. es_backup_tar() calls it with o.context to learn how many more bytes can be written. */
+    uint64_t (*room)(void *context);
     /* May be NULL. es_backup_tar() calls it with o.context if the finished backup has gaps: see kept_backup.h. */
     void (*on_gaps)(void *context, const struct es_backup_source *s);
     struct es_backup_outcome *outcome; /* is set together with the result; may be NULL */

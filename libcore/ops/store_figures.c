@@ -40,8 +40,9 @@ uint64_t es_incarnation(const esdb *db) {
 }
 
 struct backup_search {
-    const esdb *db;
+    esdb *db;
     struct es_store_figures *f;
+    bool has_checked_outside;
 };
 
 static uint64_t distance_from_now(uint64_t us) {
@@ -62,8 +63,17 @@ static void add_inherited(const struct backup_search *s, struct es_backup_figure
     es_close(&fd);
 }
 
+static bool lacks_archives(struct backup_search *s, bool is_continuous, const struct es_archives_record *r) {
+    if (r->no_archive || !(is_continuous || r->lacks_archives))
+        return false;
+    if (!s->has_checked_outside)
+        es_check_outside_archives_covered(s->db, &s->f->uncovered);
+    s->has_checked_outside = true;
+    return s->f->uncovered.code != 0;
+}
+
 static int add_backup(void *context, const char *name) {
-    const struct backup_search *s = context;
+    struct backup_search *s = context;
     struct es_backup_figures b = {.is_continuous = strcmp(name, ES_ORDINARY_RECORD) != 0};
     struct es_backup_record r;
     char when[48] = "no success yet";
@@ -73,6 +83,7 @@ static int add_backup(void *context, const char *name) {
             add_inherited(s, b);
         return 0;
     }
+    b.lacks_archives = lacks_archives(s, b.is_continuous, &r.archives);
     b.success_us = r.success_us;
     b.age_us = distance_from_now(r.success_us);
     b.lag = s->f->stat.end_position > r.position ? s->f->stat.end_position - r.position : 0;
@@ -82,6 +93,8 @@ static int add_backup(void *context, const char *name) {
         snprintf(b.text, sizeof b.text, "%s, %s, lag %" PRIu64, b.name, when, b.lag);
     else
         snprintf(b.text, sizeof b.text, "%s, %s, lag unknown: this node may be out of date", b.name, when);
+    if (b.lacks_archives)
+        snprintf(b.text + strlen(b.text), sizeof b.text - strlen(b.text), ", lacks archives");
     size_t at = s->f->backup_count;
     for (; at > 0 && s->f->backups[at - 1].success_us > b.success_us; at--)
         s->f->backups[at] = s->f->backups[at - 1];
@@ -97,6 +110,9 @@ static void put_backups(struct es_metrics *m, const struct es_store_figures *f) 
     es_metrics_begin(m, "backup_lag_events", "Events that a backup lacks.");
     for (size_t i = 0; i < f->backup_count; i++)
         es_metrics_sample(m, "backup", fmt_text(f->backups[i].name), f->backups[i].lag);
+    es_metrics_begin(m, "backup_lacks_archives", "1 if it lacks archives outside the store that no other backup has.");
+    for (size_t i = 0; i < f->backup_count; i++)
+        es_metrics_sample(m, "backup", fmt_text(f->backups[i].name), f->backups[i].lacks_archives);
 }
 
 int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_error *err) {
@@ -109,7 +125,7 @@ int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_er
     if (rc != 0)
         return rc;
     es_check_log_files(db, &(struct es_log_files){0}, &f.log_fault);
-    es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){db, &f});
+    es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){.db = db, .f = &f});
     *out = f;
     return 0;
 }

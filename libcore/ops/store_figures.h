@@ -10,6 +10,7 @@
 struct es_backup_figures {
     char name[16], text[128]; /* "ordinary" or "follow-HASH"; all of this in words */
     bool is_continuous;
+    bool lacks_archives; /* outside the store; no other backup has their events, and the user has not accepted that */
     uint64_t success_us, age_us; /* it has all that was committed then; 0: never */
     uint64_t lag;                /* positions that it lacks */
 };
@@ -22,6 +23,7 @@ struct es_store_figures {
     bool is_up_to_date; /* by es_own_node_up_to_date(); otherwise every lag may be greater than it seems */
     struct es_backup_figures backups[ES_BACKUPS_MAX + 1]; /* oldest first */
     size_t backup_count;
+    struct esdb_error uncovered; /* says which archives those backups lack */
     /* Records that are not valid here, as after a move. Only their names and times are known. */
     struct es_backup_figures inherited[ES_BACKUPS_MAX];
     size_t inherited_count;

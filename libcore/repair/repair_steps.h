@@ -7,7 +7,7 @@
 
 struct es_repairing {
     struct es_backup_reader backup;
-    bool has_outside_archives; /* the backup was made with --with-archive */
+    bool has_outside_archives; /* the backup includes the archives outside the store */
     uint64_t repaired;         /* files */
     bool has_taken_frames;
     uint64_t segments_left; /* that remain damaged or missing */

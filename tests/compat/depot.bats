@@ -31,10 +31,11 @@ setup() {
     assert_equal "$(esdb-read --with-archive filler --count)" 600
 }
 
-@test "1.4.0: its tar file can be restored, and remembers --with-archive" {
+@test "1.4.0: its tar file can be restored, and replaced" {
     tar -xf depot.tar
     esdb-backup restore -q --strict depot-backup restored
     assert_numbers 1 3 'crate-*' -S ./restored
     esdb-backup -q -S ./depot-backup --tar depot.tar
-    grep -aq '^with_archive: 1$' depot.tar
+    grep -aq '^# no archive: 0$' depot.tar
+    assert_not_exists depot.tar.kept-1
 }

@@ -84,7 +84,9 @@ assert_restores() {
     for keep in $(seq 19 -1 10); do scavenge --archive --keep "$keep" a; done
     esdb-scavenge -q --erase a-30 --archive='exec:sh place' # compacts the records that a summary has replaced
     rm ran
-    for command in esdb-verify 'esdb-archive verify' 'esdb-backup backup' 'esdb-backup --verify backup'; do
+    run -9 esdb-backup backup
+    esdb-backup -q --no-archive backup
+    for command in esdb-verify 'esdb-archive verify' 'esdb-backup --verify backup'; do
         run -0 $command
         assert_output --partial 'not checked'
     done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-backup --with-archive: backups that include the archives in directories outside the store.
+# Backups that include the archives in directories outside the store.
 # shellcheck disable=SC2030,SC2031 # each test has its own ESDB_STORE
 load ../lib/load
 
@@ -82,7 +82,6 @@ follow_advice() {
     ln bk/archive/a/0-5.archive first
     keep 2
     run -0 esdb-backup bk
-    refute_output --partial 'not part of'
     assert_copies 0-5.archive 6-7.archive
     ESDB_LIBEXEC=$PWD/nothing backs_up_silently # nothing is even unpacked
     cp -r cold colder
@@ -93,7 +92,6 @@ follow_advice() {
 }
 
 @test "a tar archive includes them, and other forms are refused" {
-    run -2 esdb-backup --with-archive --follow --once target
     run -2 esdb-backup --with-archive=cold bk
     esdb-backup --with-archive --tar - --name bk | tar -xf -
     restores_alone e{0..9}
@@ -129,7 +127,7 @@ follow_advice() {
     restores_alone e{0..9}
 }
 
-@test "archives behind a command give status 9, which a new target without the option ends" {
+@test "archives behind a command give status 9, which --no-archive ends" {
     mkdir colder
     cat >remote <<END
 #!/bin/sh
@@ -146,10 +144,10 @@ END
     rm called
     run -9 esdb-backup -q --with-archive bk
     assert_output --partial 'lacks the archive a/6-7.archive'
-    assert_output --partial 'new target without --with-archive'
+    assert_output --partial 'leave them out with --no-archive'
     refute_output --partial -- --lost
     assert_copies 0-5.archive
-    esdb-backup -q --strict other
+    esdb-backup -q --strict --no-archive other
     [ ! -e called ]
 }
 
@@ -198,7 +196,7 @@ END
     done
     run -0 esdb-backup -q bk # the target remembers the option
     assert_output --partial remaining-copies
-    run -0 esdb-backup -q plain
+    run -0 esdb-backup -q --no-archive plain
     assert_output ''
     esdb-scavenge -q --compact-only
     backs_up_silently
@@ -236,7 +234,7 @@ fork_inside_archive() {
     add e{13..15}
     events 1000 filler | esdb-append -q --batch 100 # so that the scavenge compacts the segment
     keep 1
-    esdb-backup -q "$@" plain
+    esdb-backup -q "${1:---no-archive}" plain
     esdb-backup -q restore --to "pos:$position" plain fork
     ESDB_STORE=$PWD/fork
     mkdir colder
@@ -358,18 +356,6 @@ fork_inside_archive() {
     assert_output --regexp 'cold/a/0-5.archive: .*move it away'
     rm cold/a/0-5.archive
     esdb-verify -q
-}
-
-@test "a person and the doctor are told what a backup without the option leaves out" {
-    run -0 esdb-backup -q --strict bk
-    assert_output ''
-    run -0 env ESDB_CLIENT_WATCHED=1 esdb-backup -q bk
-    assert_output --regexp "$PWD/cold .*--with-archive"
-    run -0 esdb-doctor --backup bk
-    assert_output --partial --with-archive
-    backs_up_silently
-    run -0 esdb-doctor --backup bk
-    refute_output --partial --with-archive
 }
 
 @test "the doctor notes a stream with archives and a limit, but no archive policy" {
@@ -527,7 +513,7 @@ assert_kept() {
 }
 
 @test "a check of the backup names an outside directory only if the backup needs it" {
-    esdb-backup -q bk
+    esdb-backup -q --no-archive bk
     run -0 esdb-backup -q --verify bk
     assert_output --partial 'not checked'
     backs_up_silently
@@ -598,7 +584,7 @@ assert_kept() {
     keep 2
     mv cold away
     back_up_both 9
-    esdb-backup -q plain
+    esdb-backup -q --no-archive plain
     tar -xf bk.tar --one-top-level=unpacked
     for backup in bk unpacked/bk; do
         run -9 esdb-backup --verify "$backup"
@@ -665,7 +651,6 @@ assert_kept() {
     back_up_tar 0
     for _ in 1 2; do
         run -0 esdb-backup --strict --tar bk.tar --name bk
-        refute_output --partial 'not part of'
         tar -tf bk.tar bk/archive/a/0-5.archive
     done
     esdb-init other
@@ -686,10 +671,10 @@ assert_kept() {
     restores_alone e{0..9}
 }
 
-@test "a backup without the option keeps an earlier one that has the store's own lost archive, once" {
-    esdb-backup -q bk
+@test "a backup with --no-archive keeps an earlier one that has the store's own lost archive, once" {
+    esdb-backup -q --no-archive bk
     keep 2 --archive="$ESDB_STORE/archive"
-    esdb-backup -q --tar bk.tar
+    esdb-backup -q --no-archive --tar bk.tar
     cp bk.tar complete
     rm "$ESDB_STORE/archive/a/6-7.archive"
     for _ in 1 2; do

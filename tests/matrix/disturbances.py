@@ -486,7 +486,7 @@ class RestoreWithArchives(Scavenge):
         world.run('mkdir', 'cold')
         world.run('esdb-stream', 'set', f'--archive={world.work}/cold', '--', world.victim)
         super().strike(read, unread, consumers)
-        world.run('esdb-backup', '-q', '--with-archive', 'complete')
+        world.run('esdb-backup', '-q', 'complete')
         self.erased = {self.of_victim(read)[0], self.of_victim(unread)[0]}
         self.removed = [i for i in self.removed if i not in self.erased]
         world.run('esdb-scavenge', '-q', '--no-require-snapshot', *(f'--erase={i}' for i in sorted(self.erased)))

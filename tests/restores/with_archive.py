@@ -167,7 +167,7 @@ class BackupWithArchive(Step):
         check_set_aside(world, had, lacking, [backup for backup in kept_backups(world) if backup not in kept])
         if result.status == 9:
             if any(e not in store.spare for e in lacking):
-                world.require(world.ask(*CHECK), 'after a backup that lacks archives, --check', was_checked)
+                world.require(world.ask(*CHECK), 'after a backup that lacks archives, --check', was_checked, 9)
                 check_lacking(world, lacking)
             return
         if not (failures or world.is_away or store.unfinished):

@@ -249,7 +249,7 @@ archive_by_policy() {
 
 @test "a restored copy deletes in an inherited directory only after that is confirmed" {
     archive_by_policy
-    esdb-backup -q copy
+    esdb-backup -q --no-archive copy
     esdb-backup restore -q copy restored
     run -3 esdb-archive -S restored delete a/0-1.archive
     run -3 esdb-archive -S restored delete --before @9000 a
@@ -258,7 +258,7 @@ archive_by_policy() {
     assert_silent esdb-archive -S restored delete -q --before @2000 "$option" a
     assert_equal "$(files)" a/2-3.archive
     esdb-stream set -S restored "$option" a
-    esdb-backup -q -S restored second
+    esdb-backup -q --no-archive -S restored second
     esdb-backup restore -q second again
     run -3 esdb-archive -S again delete --before @9000 a
     assert_silent esdb-archive -S restored delete -q --before @9000 a
@@ -298,7 +298,7 @@ archive_by_policy() {
 
 @test "archives that expired after the backup can be given up in the restored store" {
     archive_by_policy
-    esdb-backup -q copy
+    esdb-backup -q --no-archive copy
     esdb-archive delete -q --before @9000 a
     esdb-backup restore -q copy restored
     run -5 esdb-archive -S restored verify -q

@@ -9,7 +9,7 @@ setup() {
     mkdir cold
     esdb-stream set --max-count 2 --archive=cold '*'
     night 1
-    esdb-backup -q ./backup
+    esdb-backup -q --no-archive ./backup
     esdb-backup -q restore backup copy
     original=$(checksums)
     export ESDB_STORE=copy
@@ -68,7 +68,7 @@ confirm() {
     assert_equal "$(esdb-read a --with-archive -R --jq .event_id | xargs)" '1.1 1.3 1.4 1.5 2.1 2.2 2.3 2.4 2.5'
     assert_silent esdb-doctor -q --deep
 
-    esdb-backup -q ./second
+    esdb-backup -q --no-archive ./second
     esdb-backup -q restore second again
     original=$(checksums)
     refused 3 esdb-archive -S again delete a/3-7.archive
@@ -281,7 +281,7 @@ configure() {
     esdb-stream set --max-count 2 '*'
     add 1
     [[ ${1-} == after ]] || esdb-scavenge -q
-    esdb-backup -q ./backup
+    esdb-backup -q --no-archive ./backup
     esdb-scavenge -q
     run -0 esdb-backup restore backup copy
     assert_output --partial 'does not change the configured directory'

@@ -91,7 +91,7 @@ lose_history() {
     scavenge --archive=outside --keep 1 a
     events 200 a 400 | esdb-append -q
     scavenge --archive=outside --keep 1 a
-    esdb-backup -q ./backup
+    esdb-backup -q --no-archive ./backup
     rm -r store
     esdb-backup restore -q --to "$middle" backup store
     events 300 a 1000 | esdb-append -q

@@ -121,7 +121,7 @@ check_reports() {
     grep -qF "$2" verified
     grep -qF "a ${2:2:1}..${2:4:1} (0 hidden, 2 removed, 2 archived)" proof
     [ "$1" = own ] || grep -qF "{\"where\":\"$PWD/$1\",\"kind\":\"$1\"}" stat
-    [ "$1" = own ] || grep -qE "1 archive \([0-9.]+ .*\) in $PWD/$1, which no backup includes" doctor
+    [ "$1" = own ] || grep -qE "1 archive \([0-9.]+ .*\) in $PWD/$1" doctor
 }
 
 # check_expired KIND KEY: the file `person` has the messages of delete --before.
@@ -138,10 +138,10 @@ check_expired() {
 
 # check_backup KIND KEY
 check_backup() {
-    if [ "$1" = own ]; then
-        cmp "own/$2" "backup/archive/$2"
+    if [ "$1" = command ]; then
+        grep -qF "the backup lacks the archive $2" backed-up
     else
-        grep -q "$PWD/$1.* not part of a backup" backed-up
+        cmp "$1/$2" "backup/archive/$2"
     fi
 }
 
@@ -172,7 +172,9 @@ check_kinds() {
     esdb-stat --json >stat
     run esdb-doctor --json
     echo "$output" >doctor
-    esdb-backup backup 2>backed-up
+    run esdb-backup backup
+    if [[ " ${kinds[*]} " == *' command '* ]]; then assert_failure 9; else assert_success; fi
+    echo "$output" >backed-up
     for nth in "${!kinds[@]}"; do
         check_reports "${kinds[nth]}" "${keys[nth]}"
         check_backup "${kinds[nth]}" "${keys[nth]}"

@@ -340,7 +340,7 @@ copy_archives() {
 @test "a backup keeps its copy of a moved archive until the new one is intact" {
     esdb-stream set --max-count 1 --archive a
     night a
-    esdb-backup -q ./backup
+    esdb-backup -q --no-archive ./backup
     mv store/archive/a new
     esdb-stream set --archive=new a
     truncate -s 100 new/a/0-3.archive

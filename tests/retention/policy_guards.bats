@@ -200,7 +200,7 @@ follow_advice() { eval "$(grep -o 'esdb-stream set .*--no-require-snapshot .*' <
 @test "a restored store does not continue in the directory of its original" {
     three a
     scavenge --keep 2 --archive=cold a
-    esdb-backup -q backup
+    esdb-backup -q --no-archive backup
     esdb-backup restore -q backup copy
     run -9 scavenge -S copy --keep 1 a
     assert_output --partial 'may still use it'

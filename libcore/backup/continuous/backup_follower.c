@@ -28,6 +28,7 @@
 
 struct es_backup_follower {
     const char *store;
+    enum es_outside_archives outside;
     struct es_sender s;
     char name[ES_NAME_SIZE]; /* of the record */
     int lock;                /* its descriptor; -1: none */
@@ -44,10 +45,11 @@ struct es_backup_follower {
     size_t tidied;           /* how many objects of `all` were deleted or found to stay */
 };
 
-struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t) {
+struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t,
+                                                  enum es_outside_archives outside) {
     struct es_backup_follower *f = malloc(sizeof *f);
     if (f)
-        *f = (struct es_backup_follower){.store = store, .s.target = t, .lock = -1};
+        *f = (struct es_backup_follower){.store = store, .outside = outside, .s.target = t, .lock = -1};
     return f;
 }
 
@@ -81,7 +83,7 @@ static int begin_history(struct es_backup_follower *f, esdb *db, struct esdb_err
         return rc;
     es_target_manifest_release(&f->s.manifest);
     const uint32_t history = chance | (1u << 31); /* never 0, and always eight digits */
-    f->record = (struct es_backup_record){.history = history};
+    f->record = (struct es_backup_record){.history = history, .archives = f->record.archives};
     f->waiting_ms = 0;
     f->s.last.history = history;
     f->s.last.manifest = 0;
@@ -171,6 +173,8 @@ static int lock_record(struct es_backup_follower *f, esdb *db, struct esdb_error
     if (f->lock < 0)
         return es_fail(err, f->lock, "%s/" ES_RECORD_FOLDER "/%s", db->path, f->name);
     es_record_read(db, f->name, &f->record);
+    if (f->outside != ES_OUTSIDE_AS_BEFORE)
+        f->record.archives.no_archive = f->outside == ES_OUTSIDE_LEFT_OUT;
     if (memory == ES_PLACE_EMPTIED && f->record.confirmed == 0) /* otherwise resume() says it */
         warn_of_lost_backup(f->s.target);
     return 0;

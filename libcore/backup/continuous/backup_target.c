@@ -420,6 +420,14 @@ static int audit_archives(struct reading *r, esdb *db) {
     return rc;
 }
 
+int es_continuous_check_outside(esdb *db, const char *where, struct esdb_error *err) {
+    struct es_backup_record record;
+    char name[ES_NAME_SIZE];
+    if (es_record_name(where, name) == 0 && es_record_read(db, name, &record) && record.archives.no_archive)
+        return 0;
+    return es_check_outside_archives_covered(db, err);
+}
+
 bool es_continuous_is_in_first_pass(const esdb *db, const char *where) {
     struct es_backup_record record;
     char name[ES_NAME_SIZE];

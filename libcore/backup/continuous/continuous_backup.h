@@ -3,6 +3,7 @@
 #define ES_BACKUP_CONTINUOUS_CONTINUOUS_BACKUP_H
 
 #include "libcore/backup/backup_reader.h"
+#include "libcore/backup/ordinary_backup.h"
 #include "libcore/backup/restore.h"
 
 /* A history at a target. */
@@ -21,8 +22,9 @@ struct es_history {
 
 struct es_backup_follower;
 
-/* Borrows both arguments. NULL: no memory. */
-struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t);
+/* Borrows `store` and `t`. It never sends archives that are outside the store; `outside` goes into its record. NULL: no memory. */
+struct es_backup_follower *es_backup_follower_new(const char *store, const struct es_target *t,
+                                                  enum es_outside_archives outside);
 void es_backup_follower_free(struct es_backup_follower *f);
 
 /* Backs up what is committed. Returns 1 if the target does not show it yet: call again. Errors may pass, except for
@@ -56,6 +58,9 @@ int es_continuous_verify(const struct es_target *t, esdb *db, struct es_history 
 
 /* ESDB_ECONFLICT: it is the newest one, or that is incomplete or ends earlier. */
 int es_continuous_forget(const struct es_target *t, struct es_history *out, struct esdb_error *err);
+
+/* es_check_outside_archives_covered(), unless the backup to that target was made with --no-archive. */
+int es_continuous_check_outside(esdb *db, const char *where, struct esdb_error *err);
 
 /* Returns whether the store has begun a history at a target, which is incomplete until its first manifest is sent. */
 bool es_continuous_is_in_first_pass(const esdb *db, const char *where);

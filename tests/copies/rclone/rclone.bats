@@ -42,7 +42,7 @@ teardown() {
 
 @test "an encrypted remote keeps backups and archives" {
     esdb-scavenge -q --keep 5 --no-require-snapshot --archive='exec:esdb-rclone safe:archives' a
-    esdb-backup --follow --once 'exec:esdb-rclone safe:shop'
+    esdb-backup --no-archive --follow --once 'exec:esdb-rclone safe:shop'
     esdb-backup --follow --once 'exec:esdb-rclone safe:shop'
     assert_equal "$(rclone -q lsf safe:shop/recent | lines_of)" 1
     run -1 grep -r ESDBLOG served
