@@ -31,8 +31,8 @@ static const struct es_option options[] = {
 };
 static const struct es_option restore_options[] = {
     {0, "to", "WHEN", .help = "restore up to a TIME, or up to the event at pos:N; default: everything"},
-    {0, "erasures", "STORE", .help = "reapply the erasures and revocations that STORE has recorded since"},
-    {0, "no-erasures", NULL, .help = "with --to: do not reapply later erasures and revocations"},
+    {0, "erasures", "STORE", .help = "repeat the later erasures and revocations of STORE; default: $ESDB_STORE"},
+    {0, "no-erasures", NULL, .help = "do not repeat later erasures and revocations"},
     {0, "archive", "DIR", "leave out the archives that DIR has, and read them there", .flags = ES_ONCE},
     {0, "salvage", NULL, .help = "recover the intact events of a damaged backup or store"},
     {0},
@@ -88,6 +88,7 @@ static const struct cmd_tool tool = {
         "Archives are included, also from directories outside the store; if one is lacking, the exit status is 9.\n"
         "Everything is verified as it is copied. Damage is exit 5; restore --salvage recovers the intact events.\n"
         "TARGET is replaced atomically, and only if it is a backup of the same history; otherwise exit 3.\n"
+        "A restore repeats later erasures and revocations if $ESDB_STORE is the original of the backup.\n"
         "A restored store starts a new history, and cannot be merged with the original.\n"
         "--follow sends only new events, and leaves outside archives to an ordinary backup. restore, list and "
         "--verify\n"
@@ -152,31 +153,6 @@ static int back_up(struct request *q, const char *target) {
     return status;
 }
 
-static int is_trusted_issuer(void *context, const struct esdb_access_entry *e) {
-    (void)context;
-    return !e->revoked;
-}
-
-/* Warns if the restored store accepts tokens, since it cannot know what was revoked after the backup. */
-static int check_revocations(const char *target) {
-    struct esdb_error err = {0};
-    esdb_access *access = NULL;
-    esdb *db = NULL;
-    int rc = esdb_open(target, ESDB_READ, &db, &err);
-    if (rc == 0)
-        rc = esdb_access_open(db, &access, &err);
-    if (rc == 0)
-        rc = esdb_access_list(access, is_trusted_issuer, NULL, &err);
-    esdb_access_close(access);
-    esdb_close(db);
-    if (rc == 1)
-        es_warn(ES_WARN_UNNAMED,
-                "tokens and keys that were revoked after the backup are valid again in %s; "
-                "repeat those revocations, or restore with --erasures STORE",
-                target);
-    return rc < 0 ? cmd_report(rc, &err) : 0;
-}
-
 static int show_loss(void *context, const struct esdb_finding *f) {
     ++*(uint64_t *)context;
     if (f->file[0])
@@ -200,26 +176,28 @@ static int restore(struct request *q, const char *target) {
     uint64_t losses = 0;
     const struct cmd_limit to = cmd_limit("to");
     const struct esdb_verify_options salvage = {.finding = show_loss, .context = &losses};
+    const bool decides_erasures = !cmd_has("erasures") && !cmd_has("no-erasures");
+    struct es_repeated repeated = {0};
     const struct es_restoring how = {.o = {cmd_has("copy"), to.position, to.until_us, cmd_text("erasures")},
                                      .salvage = q->salvage ? &salvage : NULL,
                                      .archive = cmd_text("archive"),
                                      .checks_past = true,
                                      .names_erased = !q->quiet || cmd_has("to"),
-                                     .skips_erasures = cmd_has("no-erasures")};
+                                     .skips_erasures = cmd_has("no-erasures"),
+                                     .original = decides_erasures ? cmd_store_directory_if_any() : NULL,
+                                     .repeated = &repeated};
     cmd_progress_begin(&q->progress, "restored");
     int rc = es_restore_from(&q->backup, target, &how, &r, &err);
     int status = finish(q, rc == ESDB_EINCOMPLETE ? 0 : rc, &r, &err); /* the store is there all the same */
     if (es_is_full(rc))
         cmd_backup_tell_archive_option(q->backup.where, how.archive);
-    if (status == 0 && !how.o.erasures && !how.skips_erasures)
-        cmd_backup_tell_erasures(target, !q->quiet && !q->json && !is_salvage_of_store(q));
+    if (status == 0 && decides_erasures)
+        status = cmd_backup_tell_erasures(target, &repeated, is_salvage_of_store(q));
     if (status == 0 && (!q->quiet || es_is_watched()) &&
         (how.archive || es_backup_has_outside_archives(q->backup.where)))
         cmd_backup_tell_last_step(target, how.archive);
     if (status == 0 && (!q->quiet || es_is_watched()))
         cmd_backup_tell_configured(target, how.archive);
-    if (status == 0 && !how.o.erasures && !q->salvage)
-        status = check_revocations(target);
     if (rc == 0 && !es_backup_has_outside_archives(q->backup.where) &&
         !es_backup_declines_outside_archives(q->backup.where))
         cmd_backup_check_directories(target);
@@ -253,8 +231,8 @@ static enum action check_form(const struct cmd_args *args, bool is_continuous) {
         const char *name, *usage, *options, *if_continuous, *if_ordinary;
     } forms[] = {
         {restores && cmd_has("salvage"), RESTORE, 3, "--salvage", "DAMAGED and TARGET",
-         "salvage erasures archive quiet json", "history", ""},
-        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures archive quiet json", "history no-erasures",
+         "salvage erasures no-erasures archive quiet json", "history", ""},
+        {restores, RESTORE, 3, "restore", "BACKUP and TARGET", "to erasures no-erasures archive quiet json", "history",
          "copy"},
         /* A single operand is a directory, even if it is named list or forget. */
         {args->count > 1 && strcmp(word, "list") == 0, LIST, 2, "list", "one TARGET", "json", "", ""},
@@ -333,7 +311,6 @@ static void parse(struct request *q, const struct cmd_args *args) {
     if (q->compress && !q->tar)
         cmd_usage_error("--compress requires --tar; a directory has the segments as they are in the store");
     cmd_require("name", "tar");
-    cmd_require("no-erasures", "to");
     cmd_refuse_both("no-erasures", "erasures");
     cmd_refuse_both("no-archive", "with-archive");
     cmd_refuse_both("once", "interval");

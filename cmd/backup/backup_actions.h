@@ -61,8 +61,8 @@ void cmd_backup_summary(const char *target, const struct esdb_backup_result *r, 
                         bool json);
 void cmd_restore_summary(const struct esdb_backup_result *r, bool json);
 
-/* After a restore without --erasures: warns if the store of $ESDB_STORE has erased data that `target` shows. If there is
- * no such store to ask and `has_summary` is set, adds to the summary that this may be so. */
-void cmd_backup_tell_erasures(const char *target, bool has_summary);
+/* After a restore that was not told what to do about later erasures and revocations: says which it has repeated, or that it
+ * could not know them. `is_from_store`: it has salvaged a store, which is its own original. Returns an exit status. */
+int cmd_backup_tell_erasures(const char *target, const struct es_repeated *repeated, bool is_from_store);
 
 #endif

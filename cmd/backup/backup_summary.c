@@ -3,9 +3,7 @@
 #include <string.h>
 
 #include "cmd/backup/backup_actions.h"
-#include "libcore/backup/comparing.h"
 #include "libcore/backup/kept_backup.h"
-#include "libcore/base/shell_word.h"
 
 /* All damage has one code, and the error's file says where it is: in a segment, or in the log as a whole. */
 static bool is_in_log(const struct esdb_error *err) {
@@ -101,16 +99,4 @@ void cmd_restore_summary(const struct esdb_backup_result *r, bool json) {
     if (r->erased)
         cmd_out_printf(out, ", %" PRIu64 " erased again", r->erased);
     cmd_out_text(out, "\n");
-}
-
-void cmd_backup_tell_erasures(const char *target, bool has_summary) {
-    const char *original = cmd_store_directory_if_any();
-    enum es_erased_data data = original ? es_compare_erasures(original, target) : ES_ERASED_DATA_UNKNOWN;
-    if (data == ES_ERASED_DATA_BACK)
-        es_warn(ES_WARN_INCOMPLETE_ERASURE,
-                "data that was erased from %s is back in %s; remove %s, and restore with --erasures %s", original,
-                target, target, ES_SHELL_WORD(original));
-    else if (data == ES_ERASED_DATA_UNKNOWN && has_summary)
-        cmd_out_text(cmd_stdout(),
-                     "if anything was erased after the backup, it is back; --erasures STORE prevents that\n");
 }

@@ -54,9 +54,10 @@ struct restore {
     struct es_log_end end;
     uint64_t lost_records;
     struct es_restored_tombstones tombstones;
-    struct es_buffer files; /* of the source when the restore began: restore_source.h */
-    bool is_overtaken;      /* they have changed since */
-    bool lacks_erasures;    /* the store of o.erasures is damaged */
+    struct es_buffer files;    /* of the source when the restore began: restore_source.h */
+    bool is_overtaken;         /* they have changed since */
+    enum es_original original; /* what how.original is; with ES_ORIGINAL, it has become o.erasures */
+    struct esdb_error unread;  /* why some erasures of o.erasures may not have been repeated */
     struct esdb_error *err;
 };
 
@@ -287,7 +288,8 @@ static int take_tombstones(struct restore *x, const char *erasures) {
                                                     .manifest = &x->manifest,
                                                     .end = x->end,
                                                     .cuts = x->cuts,
-                                                    .erasures = erasures};
+                                                    .erasures = erasures,
+                                                    .unread = x->original == ES_ORIGINAL ? &x->unread : NULL};
     int rc = esdb_open(x->place.temporary, ESDB_APPEND, &x->tombstones.to, x->err);
     if (rc < 0)
         return rc;
@@ -297,21 +299,25 @@ static int take_tombstones(struct restore *x, const char *erasures) {
     return rc;
 }
 
-/* Takes the erasures of a damaged store from a salvage of it, which is made next to the target and never put in place. */
+/* Takes the erasures of a damaged store from a salvage of it, which is made next to the target and never put in place. An
+ * original that cannot even be salvaged gives what can be read. */
 static int take_tombstones_salvaging(struct restore *x) {
     const struct esdb_verify_options untold = {0};
-    struct restore s = {.how.salvage = &untold, .err = x->err, .log = -1, .tables = -1};
+    struct esdb_error why = {0};
+    bool is_salvaged = false;
+    struct restore s = {.how.salvage = &untold, .err = &why, .log = -1, .tables = -1};
     char *path;
     if (asprintf(&path, "%s-erasures", x->place.temporary) < 0)
         return fail(x, -ENOMEM, "salvaging erasures");
-    int rc = esdb_open(x->how.o.erasures, ESDB_READ, &s.from, x->err);
+    int rc = esdb_open(x->how.o.erasures, ESDB_READ, &s.from, s.err);
     if (rc == 0)
         rc = choose_settings(&s);
     if (rc == 0) {
-        rc = es_new_directory_begin(&s.place, path, s.from->uid, es_is_restored_file, x->err);
+        rc = es_new_directory_begin(&s.place, path, s.from->uid, es_is_restored_file, s.err);
         if (rc == 0)
             rc = make_store(&s);
-        if (rc == 0)
+        is_salvaged = rc == 0;
+        if (is_salvaged)
             rc = take_tombstones(x, s.place.temporary);
         es_new_directory_abort(&s.place);
     }
@@ -319,7 +325,9 @@ static int take_tombstones_salvaging(struct restore *x) {
     es_close(&s.tables);
     esdb_close(s.from);
     free(path);
-    return rc;
+    if (is_salvaged)
+        return rc;
+    return x->original == ES_ORIGINAL ? take_tombstones(x, x->how.o.erasures) : es_pass_on(x->err, rc, &why);
 }
 
 static int fill(struct restore *x) {
@@ -329,10 +337,12 @@ static int fill(struct restore *x) {
         rc = replace_lost_records(x);
     if (rc < 0)
         return rc;
-    x->lacks_erasures = x->how.o.erasures && es_source_has_damaged_erasures(x->how.o.erasures, &damage);
-    rc = x->lacks_erasures ? take_tombstones_salvaging(x) : take_tombstones(x, x->how.o.erasures);
-    if (rc == 0 && x->lacks_erasures)
-        es_notice("%s", damage.text);
+    const bool is_damaged = x->how.o.erasures && es_source_has_damaged_erasures(x->how.o.erasures, &damage);
+    if (is_damaged)
+        x->unread = damage;
+    rc = is_damaged ? take_tombstones_salvaging(x) : take_tombstones(x, x->how.o.erasures);
+    if (rc == 0 && x->unread.code != 0)
+        es_notice("%s", x->unread.text);
     if (rc == 0 && (rc = es_fsync(x->log)) < 0)
         fail(x, rc, "log");
     return rc;
@@ -397,7 +407,12 @@ static int choose_end(struct restore *x) {
 
 /* Returns ESDB_EINCOMPLETE for the gravest of the losses that notices have named. */
 static int sum_up_losses(const struct restore *x, const char *target) {
-    if (x->lacks_erasures)
+    if (x->unread.code != 0 && x->original == ES_ORIGINAL)
+        return es_fail(x->err, ESDB_EINCOMPLETE,
+                       "%s is restored, but %s could not be read whole; repeat any erasures and revocations that it "
+                       "has lost, or restore with --no-erasures to do without them",
+                       target, x->how.o.erasures);
+    if (x->unread.code != 0)
         return es_fail(x->err, ESDB_EINCOMPLETE,
                        "--erasures: %s is damaged; its intact erasures and revocations were repeated in %s, but you "
                        "must repeat any that were recorded in the damaged part",
@@ -423,6 +438,10 @@ static int restore(struct restore *x, const char *backup, const char *target, st
         return rc;
     es_source_list_files(x->from, &x->files);
     x->has_manifest = x->from->settings.backup;
+    if (x->how.original)
+        x->original = es_source_find_original(x->from, x->how.original);
+    if (x->original == ES_ORIGINAL)
+        x->how.o.erasures = x->how.original;
     if (!x->how.salvage)
         rc = choose_end(x);
     else if (x->has_manifest) /* only tells where the log ended, so salvaging can do without it */
@@ -441,11 +460,15 @@ static int restore(struct restore *x, const char *backup, const char *target, st
     x->r.end_position = x->end.position;
     x->r.last_epoch_us = x->end.last_epoch_us;
     *out = x->r;
+    x->tombstones.repeated.knows_original = x->original != ES_NO_ORIGINAL;
+    if (x->how.repeated)
+        *x->how.repeated = x->tombstones.repeated;
     return sum_up_losses(x, target);
 }
 
 int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,
                struct esdb_error *err) {
+    assert(!how->original || (!how->o.erasures && !how->skips_erasures));
     for (int tries = 0; tries < TRIES; tries++) {
         struct esdb_error why = {0};
         struct restore x = {.how = *how, .err = &why, .log = -1, .tables = -1};

@@ -4,6 +4,13 @@
 
 #include "libcore/esdb.h"
 
+/* What a restore has done about the erasures and revocations that came after its end. */
+struct es_repeated {
+    bool knows_original;  /* es_restoring.original is the original of the backup, or may be */
+    uint64_t erasures;    /* of events, and permanent deletions of streams */
+    uint64_t revocations; /* and withdrawals of trust */
+};
+
 struct es_restoring {
     struct esdb_restore_options o;
     const struct esdb_verify_options *salvage; /* receives the losses; NULL: damage is an error */
@@ -13,6 +20,10 @@ struct es_restoring {
     bool is_fetched;     /* from a continuous backup: its sealed segments are checked and durable */
     const char *newer;   /* a later state of that, whose erasures and revocations apply; NULL: none */
     const char *archive; /* a directory whose archives the store need not get (restore_omitted.h); NULL: none */
+    /* A directory that takes the place of o.erasures if it has the store of which the backup was made. Whatever it holds, the
+     * restore goes on; ESDB_EINCOMPLETE: it could not be read whole. NULL: none. */
+    const char *original;
+    struct es_repeated *repeated; /* is set together with the result; may be NULL */
 };
 
 int es_restore(const char *backup, const char *target, const struct es_restoring *how, struct esdb_backup_result *out,

@@ -8,6 +8,7 @@
 #include "libcore/base/each.h"
 #include "libcore/files/segment.h"
 #include "libcore/log/read_horizon.h"
+#include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
 
 struct segment_file {
@@ -63,4 +64,32 @@ bool es_source_has_damaged_erasures(const char *path, struct esdb_error *why) {
     const int rc = read_erasures(db, why);
     esdb_close(db);
     return rc == ESDB_ECORRUPT;
+}
+
+static bool is_absent(int dir, const char *name) {
+    struct stat st;
+    return es_fstatat(dir, name, &st) == -ENOENT;
+}
+
+static enum es_original judge_directory(const esdb *source, int dir, const char *path) {
+    struct es_settings s;
+    struct stat here, there;
+    if (is_absent(dir, "store.yaml") && is_absent(dir, "log"))
+        return ES_NO_ORIGINAL;
+    if (es_settings_load(dir, path, &s, NULL) < 0)
+        return ES_ORIGINAL;
+    if (s.backup || memcmp(s.user.store_id, source->settings.user.store_id, sizeof s.user.store_id) != 0)
+        return ES_NO_ORIGINAL;
+    const bool is_source = es_fstat(dir, &here) == 0 && es_fstat(source->dir, &there) == 0 &&
+                           here.st_dev == there.st_dev && here.st_ino == there.st_ino;
+    return is_source ? ES_ORIGINAL_IS_SOURCE : ES_ORIGINAL;
+}
+
+enum es_original es_source_find_original(const esdb *source, const char *path) {
+    int dir = es_open_directory(path);
+    if (dir < 0)
+        return dir == -ENOENT || dir == -ENOTDIR ? ES_NO_ORIGINAL : ES_ORIGINAL;
+    const enum es_original found = judge_directory(source, dir, path);
+    es_close(&dir);
+    return found;
 }

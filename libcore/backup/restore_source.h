@@ -15,4 +15,13 @@ bool es_source_was_rewritten(const esdb *db, const struct es_buffer *files);
  * failures are left to those who read them. */
 bool es_source_has_damaged_erasures(const char *path, struct esdb_error *why);
 
+enum es_original {
+    ES_NO_ORIGINAL, /* there is no store, another store, or a backup */
+    ES_ORIGINAL_IS_SOURCE,
+    ES_ORIGINAL, /* or a store of which that cannot be ruled out */
+};
+
+/* Tells whether the directory has the store of which `source` is a copy, in whichever incarnation. */
+enum es_original es_source_find_original(const esdb *source, const char *path);
+
 #endif

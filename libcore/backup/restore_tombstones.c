@@ -1,9 +1,12 @@
 /* restore_tombstones.c: see restore_tombstones.h. */
 #include "libcore/backup/restore_tombstones.h"
 
+#include "format/system_streams.h"
+#include "libcore/append/remote.h"
 #include "libcore/backup/lost_records.h"
 #include "libcore/backup/restore_archives.h"
 #include "libcore/backup/restore_report.h"
+#include "libcore/query/one_event.h"
 #include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/replay_erasures.h"
@@ -14,6 +17,7 @@ struct replay {
     struct es_restored_tombstones *x;
     struct es_truncation_replay truncations;
     bool needs_compaction;
+    bool continues_erasure; /* the new store has taken over an unfinished one */
     struct esdb_error *err;
 };
 
@@ -48,21 +52,78 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     return rc;
 }
 
-static int take_erasures_of(struct replay *r, esdb *from, bool is_newest) {
-    int rc = es_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, r->err);
+static int take_unfinished_erasures(struct replay *r, esdb *from, struct esdb_error *err) {
+    uint64_t before = 0, after = 0;
+    int rc = esdb_end_position(r->x->to, &before, err);
     if (rc == 0)
-        rc = es_unfinished_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, r->err);
-    if (rc == 0 && is_newest)
-        rc = es_erasures_warn_of_imports(from, r->x->to, r->err);
-    return rc == 0 ? es_revocations_take(from, r->x->to, r->err) : rc;
+        rc = es_unfinished_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, err);
+    if (rc == 0)
+        rc = esdb_end_position(r->x->to, &after, err);
+    r->continues_erasure |= after > before;
+    return rc;
 }
 
-static int take_erasures_at(struct replay *r, const char *path, bool is_newest) {
-    esdb *other = NULL;
-    int rc = esdb_open(path, ESDB_READ, &other, r->err);
+/* Each takes one record. */
+static int take_revocations(struct replay *r, esdb *from, struct esdb_error *err) {
+    uint64_t before = 0, after = 0;
+    int rc = esdb_end_position(r->x->to, &before, err);
     if (rc == 0)
-        rc = take_erasures_of(r, other, is_newest);
+        rc = es_revocations_take(from, r->x->to, err);
+    if (rc == 0)
+        rc = esdb_end_position(r->x->to, &after, err);
+    if (rc == 0)
+        r->x->repeated.revocations += after - before;
+    return rc;
+}
+
+/* The revocations of a store whose erasures cannot be read are still taken. */
+static int take_erasures_of(struct replay *r, esdb *from, bool is_newest, struct esdb_error *err) {
+    int rc = es_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, err);
+    if (rc == 0)
+        rc = take_unfinished_erasures(r, from, err);
+    if (rc == 0 && is_newest)
+        rc = es_erasures_warn_of_imports(from, r->x->to, err);
+    const int of_revocations = take_revocations(r, from, err);
+    return rc != 0 ? rc : of_revocations;
+}
+
+static int take_erasures_at(struct replay *r, const char *path, bool is_newest, struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb *other = NULL;
+    int rc = esdb_open(path, ESDB_READ, &other, err);
+    if (rc == 0 && es_check_up_to_date(other, ES_NODE_CATCH_UP_MS, &why) != 0)
+        es_warn(ES_WARN_STALE_NODE, "the newest erasures and revocations of the cluster may not be repeated: %s",
+                why.text);
+    if (rc == 0)
+        rc = take_erasures_of(r, other, is_newest, err);
     esdb_close(other);
+    return rc;
+}
+
+static int take_erasures_of_store(struct replay *r) {
+    struct esdb_error why = {0};
+    const int rc = take_erasures_at(r, r->x->erasures, true, &why);
+    if (rc < 0 && r->x->unread) {
+        es_fail(&why, rc, "%s", r->x->erasures); /* in case no cause was recorded */
+        es_pass_on(r->x->unread, rc, &why);
+        return 0;
+    }
+    return es_pass_on(r->err, rc, &why);
+}
+
+/* Copies in links, snapshots and parked records go with their events, and do not count. */
+static int count_erasure(void *context, const struct esdb_event *e) {
+    struct es_repeated *repeated = context;
+    repeated->erasures += !fmt_is_system(fmt_name_after(e->stream_id, FMT_META_PREFIX));
+    return 0;
+}
+
+/* An unfinished erasure counts even if it has yet to find its events. */
+static int count_erasures(struct replay *r, uint64_t from) {
+    const struct esdb_query q = es_erasures_query(from);
+    const int rc = es_each_event(r->x->to, &q, count_erasure, &r->x->repeated, r->err);
+    if (r->x->repeated.erasures == 0 && r->continues_erasure)
+        r->x->repeated.erasures = 1;
     return rc;
 }
 
@@ -76,11 +137,13 @@ static int take_erasures(struct replay *r) {
     if (rc == 0 && how->names_erased)
         rc = es_tombstones_open(x->to, UINT64_MAX, &earlier, r->err);
     if (rc == 0 && x->cuts && !how->skips_erasures)
-        rc = take_erasures_of(r, x->from, !how->newer && !x->erasures);
+        rc = take_erasures_of(r, x->from, !how->newer && !x->erasures, r->err);
     if (rc == 0 && how->newer && !how->skips_erasures)
-        rc = take_erasures_at(r, how->newer, !x->erasures);
+        rc = take_erasures_at(r, how->newer, !x->erasures, r->err);
     if (rc == 0 && x->erasures)
-        rc = take_erasures_at(r, x->erasures, true);
+        rc = take_erasures_of_store(r);
+    if (rc == 0)
+        rc = count_erasures(r, end);
     if (rc == 0 && earlier)
         rc = es_report_erased(&r->truncations, earlier, r->err);
     if (rc == 0 && x->erased > 0)

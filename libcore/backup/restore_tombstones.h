@@ -11,7 +11,7 @@
 #include "libcore/backup/backup_files.h"
 #include "libcore/backup/restore.h"
 
-/* The caller sets the members up to `erasures`, and leaves the rest zero. */
+/* The caller sets the members up to `unread`, and leaves the rest zero. */
 struct es_restored_tombstones {
     esdb *from, *to;
     const struct es_restoring *how;
@@ -19,8 +19,10 @@ struct es_restored_tombstones {
     struct es_log_end end;                     /* of what `to` has of `from` */
     bool cuts;                                 /* that is before the end of `from` */
     const char *erasures;                      /* how->o.erasures, or what was salvaged of it */
+    struct esdb_error *unread; /* receives the first failure with that store, and the restore goes on; NULL: it fails */
 
-    uint64_t erased;     /* streams, and events that were visible */
+    uint64_t erased; /* streams, and events that were visible */
+    struct es_repeated repeated;
     uint64_t losses;     /* notices about events that are missing, other than through repeated erasures */
     bool lacks_archives; /* some are damaged or missing */
 };

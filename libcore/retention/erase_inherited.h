@@ -22,7 +22,4 @@ int es_erasures_each_run(esdb *db, struct es_erasure_records *records, es_erasur
  * searched. Sets *changed if `to` must be compacted, which searches its own. Warns of the erasures that must be repeated. */
 int es_unfinished_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
 
-/* Sets *out if `to` has one of their events in its log or its own archives. Warns like the above, and changes nothing. */
-int es_unfinished_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err);
-
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "format/checksum.h"
 #include "format/system_streams.h"
 #include "libcore/base/each.h"
 #include "libcore/base/hash_index.h"
@@ -17,14 +18,11 @@
 #include "libcore/query/erased_event.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
-#include "libcore/retention/erase_inherited.h"
 #include "libcore/retention/erase_related.h"
-#include "libcore/retention/erased_hidden.h"
 #include "libcore/retention/erased_remains.h"
 #include "libcore/retention/only_copies.h"
 #include "libcore/retention/remove_by_hand.h"
 #include "libcore/stream/delete.h"
-#include "libcore/stream/origin.h"
 
 #define REASON FMT_TEXT("restored")
 
@@ -32,9 +30,7 @@ struct taking {
     esdb *from, *to;
     uint64_t count; /* streams, and events that were visible */
     bool changed;
-    bool only_counts;
-    struct es_coverage hidden; /* with only_counts: the events that were not visible */
-    struct esdb_text *names;   /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
+    struct esdb_text *names; /* of all streams in `to`, including deleted ones; owned; NULL: not loaded yet */
     size_t name_count;
     struct es_hash_index names_by_hash;
     struct esdb_error *err;
@@ -113,11 +109,7 @@ static int erase(struct taking *t, struct esdb_text stream, uint64_t version, ui
         return rc;
     t->count += version >= tombstones.first_version;
     t->changed = true;
-    if (!t->only_counts)
-        return es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
-    if (version < tombstones.first_version)
-        es_coverage_put(&t->hidden, es_origin_name(t->to->settings.user.store_id, stream), version, version);
-    return 0;
+    return es_version_erase(t->to, stream, version, epoch_us, REASON, t->err);
 }
 
 static int take_erasure(struct taking *t, struct esdb_text stream, const struct esdb_event *decision) {
@@ -169,25 +161,12 @@ static int is_same_stream(struct taking *t, struct esdb_text stream, bool *out) 
     return rc == 0 && here && there && here != there ? may_be_same_append(t, first.position, out) : rc;
 }
 
-/* A stream counts even if it shows no event, since its name was erased too. */
-static int count_stream(struct taking *t, struct esdb_text stream) {
-    struct es_stream_tombstones tombstones;
-    int64_t last = -1;
-    int rc = es_tombstones_of(t->to, stream, UINT64_MAX, &tombstones, t->err);
-    if (rc == 0)
-        rc = es_stream_version_before(t->to, stream, UINT64_MAX, &last, t->err);
-    t->count += rc == 0 && !tombstones.closed && (last >= 0 || tombstones.first_version > 0);
-    return rc;
-}
-
 static int close_stream(struct taking *t, struct esdb_text stream) {
     struct esdb_error why = {0};
     bool same;
     int rc = is_same_stream(t, stream, &same);
     if (rc < 0 || !same)
         return rc;
-    if (t->only_counts)
-        return count_stream(t, stream);
     rc = es_stream_close_and_warn(t->to, stream, ESDB_ANY, FMT_TEXT(""), NULL, &why);
     t->count += rc == 0;
     t->changed |= rc == 0;
@@ -263,18 +242,6 @@ int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struc
     *count += t.count;
     *changed |= t.changed;
     return rc;
-}
-
-int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err) {
-    struct taking t = {.from = from, .to = to, .only_counts = true, .err = err};
-    int rc = take_all(&t);
-    *out = t.count > 0;
-    if (rc == 0)
-        rc = es_coverage_join(&t.hidden, err);
-    if (rc == 0 && !*out && t.hidden.ranges.len > 0)
-        rc = es_store_has_data_of(to, &t.hidden, out, err);
-    es_coverage_release(&t.hidden);
-    return rc == 0 && !*out ? es_unfinished_erasures_are_missing(from, to, out, err) : rc;
 }
 
 /* ---- imports ---- */

@@ -9,10 +9,6 @@
  * has something to remove. ESDB_EUSAGE: they are different stores; errors of reading and of esdb_append. */
 int es_erasures_take(esdb *from, esdb *to, uint64_t *count, bool *changed, struct esdb_error *err);
 
-/* Sets *out if `to` has an event that es_erasures_take() or es_unfinished_erasures_take() would remove, even a hidden or archived
- * one, or a copy of it. Changes nothing. */
-int es_erasures_are_missing(esdb *from, esdb *to, bool *out, struct esdb_error *err);
-
 /* Warns, in notices, of events that `from` has erased, that `to` never had, and that an import may write again because `to` has
  * less of its progress. Call it after es_erasures_take(). */
 int es_erasures_warn_of_imports(esdb *from, esdb *to, struct esdb_error *err);

@@ -261,7 +261,6 @@ newest() {
     run -9 esdb-backup restore --to pos:899 --no-erasures t late
     esdb-verify -q late
     assert_equal "$(esdb-read -S late a --count)" 899
-    run -2 esdb-backup restore --no-erasures t none
     run -2 esdb-backup restore --to pos:1 --no-erasures --erasures shop t none
 }
 

@@ -213,10 +213,10 @@ archive() {
     rm "$(newest)"
     before=$(fingerprint)
     fails 5 'the backup ends before it'
-    obey 'esdb-backup restore BACKUP NEW'
+    run -9 obey 'esdb-backup restore BACKUP NEW' # the lost frames may record erasures
     rm -rf NEW shop/head
     fails 3 'is ahead of the store'
-    obey 'esdb-backup restore BACKUP NEW'
+    run -9 obey 'esdb-backup restore BACKUP NEW'
     assert_equal "$(fingerprint)" "$before"
 }
 

@@ -78,12 +78,12 @@ follow_advice() {
     assert_events e{0..6} e8 e9
 }
 
-@test "the advice hands a new disk over in place of the configured directory, and names the option for backups" {
+@test "the advice hands a new disk over in place of the configured directory" {
     echo "defaults: {retention: {archive: $PWD/cold}}" >config.yaml
     rm -r cold
     cp -a bk/archive disk
     ESDB_CONFIG=$PWD/config.yaml esdb-backup restore --archive=disk bk new 2>advice
-    assert_file_contains advice 'back up with --with-archive'
+    assert_file_contains advice 'keep that directory'
     follow_advice 'is lost'
     follow_advice 'change that setting, and'
     assert_silent esdb-scavenge -q -S ./new --erase e1
@@ -142,16 +142,16 @@ follow_advice() {
     run ! cmp -s disk/a/3-5.archive bk/archive/a/3-5.archive
 }
 
-@test "a restore warns if an event that was erased since the backup is back in the directory" {
+@test "a restore repeats the erasure of an event that the directory still has" {
     esdb-scavenge -q --erase e1
     cp -a bk/archive disk
     run -0 esdb-backup restore -q --archive=disk bk new
-    assert_copies
-    assert_output --partial 'is back in new'
+    assert_copies 0-2.archive
+    assert_output --partial 'repeated 1 later erasure'
 
     esdb-backup -q bk
     run -0 esdb-backup restore -q --archive=cold bk other
-    refute_output --partial 'is back'
+    refute_output --partial repeated
 }
 
 @test "an archive that has already lost its erased event is left out" {
@@ -214,7 +214,7 @@ follow_advice() {
     done
     run -4 esdb-backup restore --archive=absent bk new
     run -2 esdb-backup --archive bk
-    assert_output --partial 'with --with-archive'
+    assert_output --partial 'finds the directories of archives'
     run -2 esdb-backup --verify --archive=cold bk
     for name in new ran absent; do [ ! -e $name ]; done
 }

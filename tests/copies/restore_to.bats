@@ -328,7 +328,7 @@ esdb-backup: two: lacks versions 0..0, which were removed without an archive"
     mark
     esdb-scavenge -q --erase a-2
     restore 0 --to "$point" s
-    assert_equal "$stderr" 'esdb-backup: a: lacks 1 event that was erased later'
+    assert_equal "${stderr%%$'\n'*}" 'esdb-backup: a: lacks 1 event that was erased later'
 }
 
 @test "an erased event that may have followed the point is not said to be missing for certain" {

@@ -527,7 +527,7 @@ class Backup(Consumer):
             self.target += '-next'
 
     def command(self, follows):
-        return ['esdb-backup', '-q', '--follow', *(['--interval', '50ms'] if follows else ['--once']), self.target]
+        return ['esdb-backup', '-q', '--no-archive', '--follow', *(['--interval', '50ms'] if follows else ['--once']), self.target]
 
     def status(self, session):
         return 9 if 'is a backup of another store' in session.text('err') else super().status(session)
@@ -536,7 +536,8 @@ class Backup(Consumer):
         world, recent = self.world, f'{self.world.work}/{self.target}/recent'
         objects_now = os.path.isdir(recent) and sorted(os.listdir(recent))
         if objects_now != self.restored[0]:
-            made = world.run('esdb-backup', 'restore', '-q', self.target, self.id, ok=None).returncode == 0
+            made = world.run('esdb-backup', 'restore', '-q', '--no-erasures', '--no-warn', 'missing-archives', self.target, self.id,
+                             ok=None).returncode == 0
             self.restored = objects_now, world.read('-S', self.id, *self.options()) if made else []
             shutil.rmtree(f'{world.work}/{self.id}', ignore_errors=True)
         return self.restored[1]

@@ -28,7 +28,7 @@ class Backup(Step):
     def apply(self, world: World) -> None:
         settle(world)
         store, old = world.store, world.saved.get(self.target)
-        result = world.run('esdb-backup', '-q', self.target)
+        result = world.run('esdb-backup', '-q', '--no-archive', self.target)
         if old and result.status == 3:
             may_be_forgotten = world.has_unmarked_fork and 'does not remember' in result.err
             if store.continues(old.history) and store.incarnation == old.history.incarnation and not may_be_forgotten:
@@ -38,7 +38,7 @@ class Backup(Step):
             if not self.replaces_refused:
                 return
             world.shell(f'rm -rf {self.target}')
-            old, result = None, world.run('esdb-backup', '-q', self.target)
+            old, result = None, world.run('esdb-backup', '-q', '--no-archive', self.target)
         world.require(result, 'a backup', 0)
         if old:
             abandoned = set(old.history.visible()) - set(store.events)
@@ -55,7 +55,7 @@ class Send(Step):
     def apply(self, world: World) -> None:
         settle(world)
         if world.store.events:
-            world.require(world.run('esdb-backup', '-q', '--follow', '--once', 'continuous'), 'a continuous backup', 0)
+            world.require(world.run('esdb-backup', '-q', '--no-archive', '--follow', '--once', 'continuous'), 'a continuous backup', 0)
             world.sent.append(world.save())
 
 
@@ -127,15 +127,6 @@ def check_report(world: World, result: Result, losses: Losses) -> None:
         world.complain('a restore that lacks nothing exits with status 9', result)
 
 
-def check_tells_of_erased(world: World, result: Result, past: History) -> None:
-    """A restore warns if it brings back what the original has erased since."""
-    erased = {e.name for e in past.readable()} & world.store.erased.keys()
-    if erased and (back := erased & secrets_in(world, 'new')):
-        world.counts['restores that bring erased events back'] += 1
-        if 'is back' not in result.err:
-            world.complain('a restore silently brings back an erased event', f'{sorted(back)}, {result}')
-
-
 def check_restored(world: World) -> None:
     store = world.store
     check_files(world, 's', store, 'a restore')
@@ -167,7 +158,7 @@ class Restore(Step):
             return
         # Only a restore marks a new history, so --erasures cannot tell the events of other forks apart.
         takes_erasures = self.takes_erasures and self.source != 's' and (world.store.continues(source.history) or not world.has_unmarked_fork)
-        result, end = self.restore(world, source.history, ['--erasures', 's'] * takes_erasures)
+        result, end = self.restore(world, source.history, ['--erasures', 's'] * (takes_erasures and self.number % 2), takes_erasures)
         world.require(result, 'a restore', 0, 9)
         world.counts['restores'] += 1
         world.told += result.err
@@ -181,8 +172,6 @@ class Restore(Step):
             common = {e.name for e in set(past.events) & set(newer.events)}
             past.erased = {name: later for name in common & newer.erased.keys()} | past.erased
             past.unfinished = {name: later for name in common & newer.unfinished.keys() - past.erased.keys()} | past.unfinished
-        if not takes_erasures and world.store.continues(source.history):
-            check_tells_of_erased(world, result, past)
         losses = use_restored(world, past, source, set(past.visible()))
         if self.to == 'time' and 'archives may show some later ones' in result.err:  # a restore cannot cut those outside the store
             world.store.spare |= {e for e, place in state.archived.items() if place != OWN and end <= e.position < world.store.end}
@@ -209,11 +198,11 @@ class Restore(Step):
         wanted = end + (self.to == 'time' and following in source.history.removed)
         return next(s.history for s in world.sent if s.directory == source.directory and s.history.end >= wanted)
 
-    def restore(self, world: World, history: History, options: list[str]) -> tuple[Result, int]:
+    def restore(self, world: World, history: History, options: list[str], sees_original: bool = False) -> tuple[Result, int]:
         """Returns the outcome and the position after the last restored one. Follows the advice to end elsewhere."""
         span = next((s for s in reversed(history.spans) if s.step <= self.point), history.spans[0])
         last = max(span.start, span.end - 1 - self.offset)
-        before, after = ['esdb-backup', 'restore', '-q', *options], [self.source, 'new']
+        before, after = [*['env', 'ESDB_STORE='] * (not sees_original), 'esdb-backup', 'restore', '-q', *options], [self.source, 'new']
         if not self.to:
             return world.run(*before, *after), history.end
         if self.to == 'position':

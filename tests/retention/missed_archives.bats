@@ -283,7 +283,7 @@ END
     assert_output --partial 'repeat it for the restored stream second'
 }
 
-@test "a restore without --erasures warns if it brings back what an unfinished erasure is looking for" {
+@test "a restore beside the original does not bring back what an unfinished erasure is looking for" {
     seq 0 3 | sed 's/.*/{"event_id":"a.&","event_type":"T&"}/' | esdb-append -q a
     esdb-backup -q --copy logged
     esdb-scavenge -q --keep 1 --no-require-snapshot --archive a
@@ -291,13 +291,16 @@ END
     esdb-backup -q --copy archived
     rm -r store/archive/a
     run -4 esdb-scavenge -q --erase unknown
-    assert_empty_stdout esdb-backup restore -q logged harmless
+    esdb-backup restore -q logged harmless
+    esdb-read -S harmless a --id a.1 | grep -q T1
     run -4 esdb-scavenge -q --erase a.1
     run -9 esdb-scavenge -q --erase-selected a -t T2
     for backup in logged archived; do
         run -0 esdb-backup restore -q $backup from-$backup
-        assert_output --partial "is back in from-$backup"
+        assert_output --partial -- --no-erasures
         assert_output --partial 'repeat the original'
+        esdb-read -S from-$backup a >events
+        run -1 grep -F '"a.1"' events
     done
 }
 

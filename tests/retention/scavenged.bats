@@ -263,7 +263,7 @@ no_trace() {
     esdb-backup restore --json --to "pos:$at" between past | jq_true '.erased==2'
     esdb-scavenge -q
     no_trace store
-    esdb-backup restore -q old plain
+    ESDB_STORE=gone esdb-backup restore -q old plain
     esdb-read -S plain --id leak-1 | grep -q squid # nobody told it
     esdb-backup restore --json --erasures store old again | jq_true '.erased==2'
     for restored in past again; do

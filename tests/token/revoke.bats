@@ -102,15 +102,20 @@ esdb-token: none: No such file or directory"
     esdb-token revoke leaked
     esdb-backup -q backup
     esdb-token revoke kept
-    run_split esdb-backup -q restore --to pos:0 backup early
+    ESDB_STORE=gone run_split esdb-backup -q restore --to pos:0 backup early
     assert_success
-    assert_regex "$stderr" '^esdb-backup: warning: tokens and keys that were revoked after the backup are valid again in early;'
+    assert_regex "$stderr" 'esdb-backup: warning: tokens and keys that were revoked after the backup are valid again in early;'
     is_revoked -S early leaked
     esdb-token verify -S early kept
     run_split esdb-backup -q restore --erasures store backup complete
     assert_message 0 ''
     is_revoked -S complete kept
     esdb-verify complete
+    run_split esdb-backup -q restore backup configured
+    assert_message 0 'esdb-backup: repeated 0 later erasures and 1 later revocation; to undo them instead, restore with --no-erasures'
+    is_revoked -S configured kept
+    assert_silent esdb-backup -q restore --no-erasures backup undone
+    esdb-token verify -S undone kept
 }
 
 @test "a copy by pipe brings revocations into another store, but no trust" {

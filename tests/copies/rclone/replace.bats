@@ -108,7 +108,7 @@ erase_fails_then_succeeds() {
     serve 64
     run -6 esdb-backup -q --follow --once --keep 0 "$target"
     sha256sum -c --quiet sums
-    esdb-backup restore -q "$target" back
+    esdb-backup restore -q --no-erasures "$target" back
     esdb-read -S back a | cmp - before
 }
 
