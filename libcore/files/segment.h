@@ -123,6 +123,9 @@ struct es_block_memory *es_block_memory_of(esdb *db);
  * has replaced it. */
 int es_segment_descriptor(esdb *db, struct es_segment *s, struct esdb_error *err);
 
+/* The same, but opens one that belongs to the caller. */
+int es_segment_reopen(const esdb *db, const struct es_segment *s);
+
 /* Records that the file contains the bytes before `end`, with the events before end_position: they were just written or
  * read. */
 void es_segment_covers(struct es_segment *s, uint64_t end, uint64_t end_position);

@@ -3,8 +3,7 @@
 
 A seed fixes the searches and a store with odd data, of which there is also a compressed copy and a damaged one. The output, the
 messages and the exit status must be equal. The reference runs with AVX2 hidden from it, which turns skimming off. A tested program
-with sanitizers gets a random mix of tiny sizes. Only a file system that tells what it has cached is skimmed in the mapping, so the
-directory should be on a disk."""
+with sanitizers gets a random mix of tiny sizes."""
 
 import argparse
 import base64
@@ -210,7 +209,7 @@ def main() -> int:
     parser.add_argument('--tested', type=os.path.abspath, default=str(BIN / 'esdb-read'), metavar='PROGRAM')
     parser.add_argument('--reference', type=os.path.abspath, default=str(BIN / 'esdb-read'), metavar='PROGRAM',
                         help='the tools beside it make the store')
-    parser.add_argument('--directory', default='/var/tmp', help='in which the stores are made, and removed afterwards')
+    parser.add_argument('--directory', help='in which the stores are made, and removed afterwards')
     given = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=given.directory) as directory:
         os.chdir(directory)

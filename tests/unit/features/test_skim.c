@@ -1,15 +1,11 @@
-/* The parts of skimming agree with their plain counterparts, and a fault in the mapping only ends the loop.
- * tests/read/skimming.bats compares whole searches. */
+/* The parts of skimming agree with their plain counterparts. tests/read/skimming.bats compares whole searches. */
 #include "tests/unit/store_fixture.h"
 
-#include <signal.h>
-#include <sys/mman.h>
 #include <sys/param.h>
 
 #include "format/event_layout.h"
 #include "format/processor.h"
 #include "libcore/filter/grep.h"
-#include "libcore/os/mapped_file.h"
 #include "libcore/query/sieve.h"
 #include "libcore/query/skim.h"
 
@@ -178,50 +174,11 @@ static void the_brief_decoder_agrees_with_the_full_one(void **state) {
     }
 }
 
-static void on_bus(int signal) {
-    (void)signal;
-    es_mapped_abandon();
-    abort();
-}
-
-static void a_fault_in_the_mapping_ends_the_loop_each_time(void **state) {
-    const size_t size = 1 << 20;
-    struct es_byte_set place = {0};
-    struct es_needle needle = {.data_max = SIZE_MAX};
-    struct es_frame_rest whole = {0};
-    struct sigaction earlier;
-    (void)state;
-    if (!fmt_has_avx2())
-        skip();
-    const int fd = memfd_create("segment", 0);
-    assert_int_equal(ftruncate(fd, (off_t)size), 0);
-    unsigned char *map = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0), byte;
-    for (size_t at = 0; at < size - 1024; whole.count++)
-        at += encode("a", "\"nothing\"", map + at);
-    es_byte_set_add(&place, 'x');
-    es_sequences_add(&needle.parts, &place, 1);
-    const struct es_skim k = {&needle, &(struct es_literal){0}, map, size};
-    struct es_frame_rest rest = whole;
-    assert_true(es_skim_frame(&k, &rest));
-    assert_int_equal(rest.count, 0);
-
-    sigaction(SIGBUS, &(struct sigaction){.sa_handler = on_bus}, &earlier);
-    assert_int_equal(ftruncate(fd, (off_t)size / 2), 0);
-    rest = whole;
-    assert_false(es_skim_frame(&k, &rest));
-    assert_false(es_mapped_copy(&byte, map + size / 2, 1));
-    assert_true(es_mapped_copy(&byte, map + size / 2 - 1, 1));
-    sigaction(SIGBUS, &earlier, NULL);
-    munmap(map, size);
-    close(fd);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_versions_find_the_same),
         cmocka_unit_test(a_needle_excludes_only_what_the_filter_rejects),
         cmocka_unit_test(the_brief_decoder_agrees_with_the_full_one),
-        cmocka_unit_test(a_fault_in_the_mapping_ends_the_loop_each_time),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
