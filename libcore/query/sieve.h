@@ -3,7 +3,6 @@
 #define ES_QUERY_SIEVE_H
 
 #include "libcore/filter/filter.h"
-#include "libcore/filter/native/literal.h"
 #include "libcore/filter/native/needle.h"
 #include "libcore/filter/stream_filter.h"
 #include "libcore/query/preparer.h"
@@ -14,10 +13,8 @@ struct es_sieve {
     struct es_stream_filter *streams; /* NULL: keep the events of all */
     uint64_t to_position, until_us;   /* frames that go beyond these are left to the scan */
     struct es_preparer preparer;
-    struct es_literal literal; /* len 0: none */
-    struct es_needle needle;
-    bool skims;     /* by the literal, the needle, or both (skim.h) */
-    bool is_export; /* for es_read_budget() */
+    struct es_needle needle; /* for skim.h */
+    bool is_export;          /* for es_read_budget() */
 };
 
 /* Chooses how events are ruled out, by a sample of the log. */

@@ -6,7 +6,7 @@
 
 #include "format/text/json.h"
 #include "libcore/base/error.h"
-#include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/needle.h"
 #include "libcore/filter/native/node.h"
 
 enum match_kind {
@@ -139,19 +139,22 @@ bool es_match_eval(const struct es_match *root, const struct esdb_event *e) {
     return object_holds(root, &(struct es_value){.kind = ES_OBJECT, .event = e});
 }
 
-/* ---- literals ---- */
+/* ---- needles ---- */
 
-static void add_literals(const struct es_match *n, bool in_metadata, struct es_literals *out) {
+static void offer_needles(const struct es_match *n, struct es_needle_scope scope, struct es_needle *best,
+                          struct esdb_text sample) {
     if ((n->kind == MATCH_EQ || n->kind == MATCH_PREFIX) && n->operand.kind == ES_STRING)
-        es_literals_add(out, in_metadata, n->operand.text, n->kind == MATCH_EQ ? 2 : 1);
+        es_needle_consider_text(best, scope, n->operand.text, n->kind == MATCH_EQ ? ES_WHOLE_STRING : ES_AT_BEGINNING,
+                                sample);
     for (const struct es_match *part = n->child; part && n->kind != MATCH_IN; part = part->next)
-        add_literals(part, in_metadata, out);
+        offer_needles(part, scope, best, sample);
 }
 
-void es_match_literals(const struct es_match *root, struct es_literals *out) {
+void es_match_offer_needles(const struct es_match *root, struct es_needle *best, struct esdb_text sample) {
     for (const struct es_match *part = root->child; part; part = part->next)
         if (part->field == ES_FIELD_DATA || part->field == ES_FIELD_METADATA)
-            add_literals(part, part->field == ES_FIELD_METADATA, out);
+            offer_needles(part, (struct es_needle_scope){.in_metadata = part->field == ES_FIELD_METADATA}, best,
+                          sample);
 }
 
 /* ---- compiling ---- */

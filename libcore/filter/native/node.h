@@ -140,6 +140,11 @@ struct es_predicate {
     struct es_regex_engine *engine; /* NULL: regular expressions are left to jq */
 };
 
+/* Returns the condition of --select, without a select() around all of it. */
+static inline const struct es_node *es_predicate_condition(const struct es_predicate *p) {
+    return p->root->kind == ES_NODE_SELECT ? p->root->child : p->root;
+}
+
 /* Determines whether each node parses and when it can fail. Returns 0, or ESDB_END: it may be so expensive that jq, which
  * has a timeout, should evaluate it, or versions of jq differ in what its `try` catches. */
 int es_predicate_plan(struct es_predicate *p);

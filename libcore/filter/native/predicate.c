@@ -235,7 +235,7 @@ void es_eval_step(struct es_run *r, const struct es_node *n, struct es_value *v,
         v->kind = ES_UNSURE;
 }
 
-/* Decides `.data.name == "literal"` for most events without parsing, also where literal.c cannot, as in `or`. */
+/* Decides `.data.name == "literal"` for most events without parsing, also where needle.c cannot, as in `or`. */
 static bool is_surely_not_equal(const struct es_node *n, const struct esdb_event *e) {
     bool in_data = n->child->child->field == ES_FIELD_DATA;
     struct esdb_text json = in_data ? e->data : e->metadata;

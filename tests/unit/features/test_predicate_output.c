@@ -10,7 +10,7 @@
 
 #include "format/text/compare.h"
 #include "libcore/base/event_json.h"
-#include "libcore/filter/native/literal.h"
+#include "libcore/filter/native/needle.h"
 #include "libcore/filter/native/predicate.h"
 
 #define DEFAULT_PAIRS 24000u
@@ -523,7 +523,7 @@ static void endless_outputs_are_left_to_libjq(void **state) {
 }
 
 static void bound_literals_keep_the_shortcuts_of_literals(void **state) {
-    struct es_literals literals = {0};
+    struct es_needle needle = {0};
     struct es_predicate *p;
     const char *program = "[1] as $l | \"x\" as $t | .data.a == $t and (.data.b | test(\"^a\"))";
 
@@ -531,8 +531,8 @@ static void bound_literals_keep_the_shortcuts_of_literals(void **state) {
     assert_int_equal(es_predicate_compile_guard(test_text(program), &p), 0);
     assert_int_equal(es_predicate_eval(p, with_data("{\"a\":\"y\"}")), ES_PREDICATE_NO);
     assert_int_equal(es_predicate_eval(p, with_data("{\"a\":\"x\"}")), ES_PREDICATE_ASK);
-    es_predicate_literals(p, &literals);
-    assert_int_equal(literals.count, 1);
+    es_predicate_offer_needles(p, &needle, FMT_TEXT(""));
+    assert_int_equal(needle.parts.count, 1);
     es_predicate_close(p);
 }
 

@@ -119,7 +119,8 @@ static void a_needle_excludes_only_what_the_filter_rejects(void **state) {
         es_sieve_tune(&sieve, make_event(&data).data);
         for (unsigned i = 0; i < 1000; i++) {
             const struct esdb_event e = make_event(&data);
-            if (!es_needle_excludes(&sieve.needle, e.data))
+            const struct fmt_event stored = {.flags = e.binary ? FMT_EVENT_BINARY : 0, .data = e.data};
+            if (!es_needle_excludes(&sieve.needle, &stored))
                 continue;
             if (es_filter_judge(&sieve.filter, &e) != ES_VERDICT_NO)
                 fail_msg("%.*s: %.*s", (int)written.len, written.chars, (int)e.data.len, e.data.at);

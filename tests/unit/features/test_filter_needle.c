@@ -1,10 +1,10 @@
-/* A literal never rules out an event that the filter would pass or fail on, and both searches agree. */
+/* The needle of --select or --match never rules out an event that the filter would pass or fail on. */
 #include "tests/unit/store_fixture.h"
 
 #include "format/checksum.h"
-#include "libcore/filter/filter.h"
-#include "libcore/filter/native/literal.h"
+#include "format/processor.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/query/sieve.h"
 #include "tests/unit/predicate_gen.h"
 
 #define LONG "a text that is longer than thirty-two bytes"
@@ -71,7 +71,7 @@ static void add_value(struct gen_text *t, unsigned depth) {
 /* What surrounds the JSON in the log may look like more of it. */
 static struct esdb_text make_json(struct gen_text *t) {
     t->len = 0;
-    while (t->len < ES_LITERAL_PADDING)
+    while (t->len < ES_WIDE_TEXT_MIN)
         gen_add(t, test_below(2) ? "\"note\":\"x\"," : "\"a\":2,");
     size_t begin = t->len;
     (test_below(20) ? add_object : add_value)(t, 0);
@@ -84,30 +84,29 @@ static void only_events_that_do_not_pass_are_excluded(void **state) {
     static struct gen_text data, metadata;
     unsigned excluded = 0;
     (void)state;
+    if (!fmt_has_avx2())
+        skip();
     for (unsigned round = 0; round < 300; round++) {
         const char *text = ANY(filters);
         struct esdb_query q;
-        struct es_filter f;
-        struct es_literal usual, portable;
+        struct es_sieve sieve = {0};
         esdb_query_init(&q);
         *(text[0] == '{' ? &q.match : &q.select) = test_text(text);
         q.flags = test_below(10) ? 0 : ESDB_INVERT;
-        assert_int_equal(es_filter_init(&f, &q, NULL), 0);
-        for (int i = es_filter_literal(&f, make_json(&data), &usual) ? 1000 : 0; i > 0; i--) {
+        assert_int_equal(es_filter_init(&sieve.filter, &q, NULL), 0);
+        es_sieve_tune(&sieve, make_json(&data));
+        for (int i = sieve.needle.parts.count > 0 ? 1000 : 0; i > 0; i--) {
             struct fmt_event e = {.flags = FMT_EVENT_HAS_DATA | FMT_EVENT_HAS_METADATA,
                                   .data = make_json(&data),
                                   .metadata = make_json(&metadata)};
             struct esdb_event shown;
             es_event_show(&e, 0, &shown);
-            portable = usual;
-            portable.is_wide = false;
-            bool excludes = es_literal_excludes(&usual, &e);
-            if (excludes != es_literal_excludes(&portable, &e) ||
-                (excludes && es_filter_judge(&f, &shown) != ES_VERDICT_NO))
+            const bool excludes = es_needle_excludes(&sieve.needle, &e);
+            if (excludes && es_filter_judge(&sieve.filter, &shown) != ES_VERDICT_NO)
                 fail_msg("%s: %.*s %.*s", text, (int)e.data.len, e.data.at, (int)e.metadata.len, e.metadata.at);
             excluded += excludes;
         }
-        es_filter_release(&f);
+        es_filter_release(&sieve.filter);
     }
     assert_true(excluded > 30000);
 }
