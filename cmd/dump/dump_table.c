@@ -61,6 +61,9 @@ static const struct field damage_entry[] = {{"offset", U64, 8, "in the segment"}
                                             {"first_event", U32, 4, "number in the segment"},
                                             {"events", U32, 4, ""},
                                             {0}};
+static const struct field zone_entry[] = {{"frame_offset8", U32, 4, "of the frame with its last event, in units of 8"},
+                                          {"end", U32, 4, "number of that event in the segment, + 1"},
+                                          {0}};
 static const struct field key_entry[] = {{"key_len", U16, 2, ""}, {"value_len", U16, 2, ""}, {0}};
 static const struct field child_value[] = {{"child", U32, 4, "block"}, {0}};
 static const struct field stream_value[] = {
@@ -69,7 +72,7 @@ static const struct field directory_value[] = {{"first_place", U32, 4, ""}, {"pl
 
 static const struct {
     const char *name;
-    const struct field *entry; /* array entries; NULL: sorted keys */
+    const struct field *entry; /* array entries; NULL: sorted keys, or rows with a bit for each zone */
     unsigned size;
 } sections[] = {
     [0] = {"header", NULL, 0},
@@ -82,6 +85,10 @@ static const struct {
     [FMT_SECTION_DAMAGE] = {"damage", damage_entry, 16},
     [FMT_SECTION_KEYS] = {"keys", hash_entry, 8},
     [FMT_SECTION_KEPT] = {"kept", posting_entry, 8},
+    [FMT_SECTION_ZONES] = {"zones", zone_entry, 8},
+    [FMT_SECTION_FACTS] = {"facts", NULL, 0},
+    [FMT_SECTION_WORDS] = {"words", NULL, 0},
+    [FMT_SECTION_WINDOWS] = {"windows", NULL, 0},
 };
 
 static const char *section_name(unsigned type) {
@@ -174,6 +181,17 @@ static void put_keys(struct dump *d, const struct fmt_table *t, bool parent, uin
         cmd_dump_raw_fields(d, at, end - at, "unused", "");
 }
 
+/* Prints which zones have a fact or a mark. */
+static void put_row(struct dump *d, unsigned section, uint64_t at, unsigned entry_size) {
+    const unsigned fact_size = section == FMT_SECTION_FACTS && entry_size > 8 ? 8 : 0;
+    cmd_dump_begin(d, at, entry_size, "entry");
+    cmd_dump_word(d, "section", section_name(section));
+    if (fact_size > 0)
+        cmd_dump_checksum(d, "fact", fmt_get64(d->base + at));
+    cmd_dump_hex(d, "zones", d->base + at + fact_size, entry_size - fact_size);
+    cmd_dump_end(d);
+}
+
 static void put_array(struct dump *d, unsigned section, unsigned entry_size, uint64_t at, unsigned entries) {
     uint64_t end = at + FMT_BLOCK_PAYLOAD;
     bool known = section < sizeof sections / sizeof sections[0] && sections[section].size == entry_size;
@@ -181,6 +199,8 @@ static void put_array(struct dump *d, unsigned section, unsigned entry_size, uin
         if (!known) {
             if (d->bytes)
                 cmd_dump_raw_fields(d, at, entry_size, "entry", "");
+            else if (section >= FMT_SECTION_FACTS && section <= FMT_SECTION_WINDOWS)
+                put_row(d, section, at, entry_size);
         } else if (d->bytes) {
             cmd_dump_table_of_fields(d, at, sections[section].entry, NULL);
         } else {

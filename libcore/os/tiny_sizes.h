@@ -39,6 +39,7 @@ enum es_tiny_group {
     ES_TINY_QUEUE_STEPS,      /* 21 */
     ES_TINY_IN_FLIGHT,        /* 22 */
     ES_TINY_REREADS,          /* 23 */
+    ES_TINY_ZONES,            /* 24; readers take zones of any size, but esdb-verify expects those of its own */
     ES_TINY_GROUPS
 };
 
