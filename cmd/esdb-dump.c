@@ -16,6 +16,7 @@
 #include "format/live_index.h"
 #include "format/segment_format.h"
 #include "format/table_format.h"
+#include "format/zone.h"
 #include "libcore/base/error.h"
 
 static const struct es_option options[] = {
@@ -104,18 +105,16 @@ static char *join(const char *a, size_t a_len, const char *b) {
 
 /* ---- type of a file ---- */
 
-enum kind { SEGMENT, HEAD, LIVE, TABLE, OTHER };
+enum kind { SEGMENT, HEAD, LIVE, ZONES, TABLE, OTHER };
 static const struct {
     const char *name;
     const char *magic; /* 8 bytes */
     size_t magic_at;
     const char *pattern; /* of the file's name */
 } kinds[] = {
-    [SEGMENT] = {"segment", FMT_SEGMENT_MAGIC, 0, "*.log"},
-    [HEAD] = {"head", FMT_HEAD_MAGIC, 0, "head"},
-    [LIVE] = {"live index", FMT_LIVE_MAGIC, 0, "*.live"},
-    [TABLE] = {"table", FMT_TABLE_MAGIC, 8, "*.idx"},
-    [OTHER] = {"unknown", NULL, 0, NULL},
+    [SEGMENT] = {"segment", FMT_SEGMENT_MAGIC, 0, "*.log"}, [HEAD] = {"head", FMT_HEAD_MAGIC, 0, "head"},
+    [LIVE] = {"live index", FMT_LIVE_MAGIC, 0, "*.live"},   [ZONES] = {"zones", FMT_ZONE_MAGIC, 0, "*.zones"},
+    [TABLE] = {"table", FMT_TABLE_MAGIC, 8, "*.idx"},       [OTHER] = {"unknown", NULL, 0, NULL},
 };
 
 static bool is_named_as(enum kind kind, const char *name) {
@@ -205,7 +204,7 @@ static void dump_file(struct dump *d, const char *path, const char *shown) {
     d->base = b.at;
     d->size = b.size;
     put_file(d, kind);
-    if (b.size == 0) {
+    if (b.size == 0 && kind != ZONES) {
         cmd_dump_damage(d, 0, 0, "the file is empty");
     } else if (kind == SEGMENT) {
         look_around(d, path);
@@ -214,6 +213,8 @@ static void dump_file(struct dump *d, const char *path, const char *shown) {
         cmd_dump_head(d);
     } else if (kind == LIVE) {
         cmd_dump_live_index(d);
+    } else if (kind == ZONES) {
+        cmd_dump_zones(d);
     } else if (kind == TABLE) {
         cmd_dump_table(d);
     } else if (d->bytes) {
@@ -233,7 +234,7 @@ static int is_visible(const struct dirent *e) {
     return e->d_name[0] != '.';
 }
 static int is_index(const struct dirent *e) {
-    return is_named_as(TABLE, e->d_name) || is_named_as(LIVE, e->d_name);
+    return is_named_as(TABLE, e->d_name) || is_named_as(LIVE, e->d_name) || is_named_as(ZONES, e->d_name);
 }
 
 /* Dumps the matching files of a directory of the store. Returns their number; -1: see errno. */

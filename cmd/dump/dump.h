@@ -6,7 +6,7 @@
  *   dump_segment.c  segments: frame by frame, skipping damage
  *   dump_blocks.c   the blocks of compressed segments
  *   dump_fields.c   annotated bytes: every field of every structure (--bytes)
- *   dump_derived.c  head, live index
+ *   dump_derived.c  head, live index, zones
  *   dump_table.c    table files
  */
 #ifndef CMD_DUMP_H
@@ -88,6 +88,7 @@ void cmd_dump_raw_fields(struct dump *d, uint64_t at, uint64_t length, const cha
 
 void cmd_dump_head(struct dump *d);
 void cmd_dump_live_index(struct dump *d);
+void cmd_dump_zones(struct dump *d);
 void cmd_dump_table(struct dump *d);
 
 /* Returns the newest frame that an intact head page proves durable; false: none. */

@@ -1,4 +1,4 @@
-/* Files derived from the log: the head page and the live index. */
+/* Files derived from the log: the head page, and the live index and the zones of the active segment. */
 #include "cmd/dump/dump.h"
 
 #include <stdio.h>
@@ -9,6 +9,7 @@
 #include "format/checksum.h"
 #include "format/head.h"
 #include "format/live_index.h"
+#include "format/zone.h"
 
 /* ---- head ---- */
 
@@ -294,4 +295,59 @@ void cmd_dump_live_index(struct dump *d) {
         used = fmt_live_size(h.capacity, h.key_capacity);
         cmd_dump_raw_fields(d, used, d->size - used, "rest", "not used");
     }
+}
+
+/* ---- zones ---- */
+
+static const struct field zone_header[] = {
+    {"magic", TEXT, 8, "the record of a zone"},
+    {"checksum", SUM, 8, "of the rest of the record"},
+    {"previous", HEX, 8, "checksum of the record before"},
+    {"frame_checksum", HEX, 8, "of the frame with the last event"},
+    {"frame_offset8", U32, 4, "of that frame, in units of 8"},
+    {"end", U32, 4, "number of that event in the segment, + 1"},
+    {"end_offset8", U32, 4, "just past that event, in units of 8"},
+    {"zero", ZERO, 4, ""},
+    {0},
+};
+
+static void put_zone_fields(struct dump *d, size_t at, const struct fmt_zone *z) {
+    struct sum sums[] = {{"checksum", fmt_zone_checksum(z)}, {0}};
+    const uint64_t facts_at = cmd_dump_structure(d, at, "zone", zone_header, sums);
+    cmd_dump_raw_fields(d, facts_at, sizeof z->facts, "facts", "8 bytes each, then zeros");
+    cmd_dump_raw_fields(d, facts_at + sizeof z->facts, sizeof z->marks, "marks", "a bit each");
+}
+
+static void put_zone(struct dump *d, size_t at, const struct fmt_zone *z) {
+    uint64_t facts = 0, marks = 0;
+    for (size_t i = 0; i < FMT_ZONE_FACTS_MAX; i++)
+        facts += z->facts[i] != 0;
+    for (size_t i = 0; i < FMT_ZONE_MARKS / 64; i++)
+        marks += (uint64_t)__builtin_popcountll(z->marks[i]);
+    cmd_dump_begin(d, at, sizeof *z, "zone");
+    cmd_dump_number(d, "end", z->end);
+    cmd_dump_number(d, "end_offset", z->end_offset8 * 8ull);
+    cmd_dump_number(d, "frame_offset", z->frame_offset8 * 8ull);
+    cmd_dump_checksum(d, "frame_checksum", z->frame_checksum);
+    cmd_dump_number(d, "facts", facts);
+    cmd_dump_number(d, "marks", marks);
+    cmd_dump_state(d, fmt_zone_is_intact(z) ? "ok" : "wrong");
+    cmd_dump_end(d);
+}
+
+/* A writer may be adding the last record. */
+void cmd_dump_zones(struct dump *d) {
+    struct fmt_zone z;
+    size_t at = 0;
+    for (; d->size - at >= sizeof z; at += sizeof z) {
+        memcpy(&z, d->base + at, sizeof z);
+        if (!d->bytes)
+            put_zone(d, at, &z);
+        else if (cmd_dump_wanted(d, at, sizeof z))
+            put_zone_fields(d, at, &z);
+        if (!fmt_zone_is_intact(&z))
+            cmd_dump_damage(d, at, sizeof z, "the record's magic or checksum is wrong");
+    }
+    if (at < d->size)
+        cmd_dump_note(d, at, d->size - at, "torn", "an incomplete record");
 }

@@ -13,6 +13,7 @@ bool es_is_index_of_archives(const char *name);
 /* In log/: a segment's index, or a temporary one left by a process that died. Never a segment. */
 bool es_is_index_file(const char *name);
 bool es_is_temporary_index(const char *name); /* only a temporary index of a sealed segment */
+bool es_is_zone_file(const char *name);       /* which is an index file too */
 
 /* In tables/: a table, or a temporary one left by a process that died. */
 bool es_is_table_file(const char *name);

@@ -15,6 +15,7 @@
 #include "libcore/index/directory.h"
 #include "libcore/index/live.h"
 #include "libcore/index/version_cache.h"
+#include "libcore/index/zone_file.h"
 #include "libcore/log/channels.h"
 #include "libcore/log/commit.h"
 #include "libcore/log/live_handle.h"
@@ -488,6 +489,7 @@ static int remove_segments(struct es_replica *r, uint64_t after, struct esdb_err
         es_segment_name(names[count - 1], ES_NAME_INDEX, name);
         es_unlinkat(r->db->log, name);
         es_live_discard(r->db, names[count - 1]);
+        es_zone_file_remove(r->db, names[count - 1]);
         es_segment_name(names[count - 1], ES_NAME_LOG, name);
         rc = es_unlinkat(r->db->log, name);
     }
@@ -502,6 +504,7 @@ static void remove_indexes(esdb *db, uint64_t segment) {
     es_segment_name(segment, ES_NAME_INDEX, name);
     es_unlinkat(db->log, name);
     es_live_discard(db, segment);
+    es_zone_file_remove(db, segment);
 }
 
 /* Makes the segment of *m the last one, and opens it. The head page is invalid afterwards. */

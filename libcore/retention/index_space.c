@@ -6,6 +6,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/files/segment.h"
 #include "libcore/index/sealed_index.h"
+#include "libcore/index/zone_file.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/segment_chain.h"
@@ -65,7 +66,7 @@ uint64_t es_make_room(esdb *db, uint64_t budget, bool (*has_room)(void *context)
     return freed;
 }
 
-/* A closed segment keeps its live index until it is sealed, for which the disk may have become full too soon. */
+/* A closed segment keeps its live index and its zones until it is sealed, for which the disk may have become full too soon. */
 static bool discard_unsealed_indexes(esdb *db) {
     uint64_t *names;
     size_t count;
@@ -77,6 +78,7 @@ static bool discard_unsealed_indexes(esdb *db) {
         for (size_t i = 0; i + 1 < count && names[i + 1] - 1 <= committed; i++) {
             any |= es_segment_stat(db, names[i], ES_NAME_LIVE, NULL) == 0;
             es_live_discard(db, names[i]);
+            es_zone_file_remove(db, names[i]);
         }
         free(names);
     }

@@ -13,6 +13,7 @@
 #include "libcore/index/live.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/index/segment_view.h"
+#include "libcore/index/zone_file.h"
 #include "libcore/log/live_handle.h"
 #include "libcore/log/lock.h"
 #include "libcore/log/recover.h"
@@ -137,6 +138,8 @@ int esdb_rebuild(esdb *db, struct esdb_error *err) {
         es_unlock(db->lock, ES_LOCK_COMPACTION);
     }
     es_unlock_append(db);
+    if (rc == 0)
+        es_zone_file_extend(db);
     return rc;
 }
 

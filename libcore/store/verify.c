@@ -537,6 +537,8 @@ static int run(struct check *c, struct esdb_error *err) {
     for (size_t i = 0; rc == 0 && i + 1 < count; i++)
         rc = check_one(c, names[i], check_index);
     if (rc == 0 && count > 0)
+        rc = check_derived(c, c->visible.segment, es_verify_zones);
+    if (rc == 0 && count > 0)
         rc = check_derived(c, names[count - 1], es_verify_directory);
     if (rc == 0)
         rc = check_head(c);
