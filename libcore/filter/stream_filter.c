@@ -148,6 +148,13 @@ bool es_stream_filter_wants(struct es_stream_filter *f, struct esdb_text stream)
     return name_wanted(f, stream) && (f->partitions == 0 || esdb_partition(stream, f->partitions) == f->partition);
 }
 
+bool es_stream_filter_may_want_system(const struct es_stream_filter *f) {
+    for (size_t i = 0; i < f->stream_count; i++)
+        if (fmt_is_system((struct esdb_text){f->streams[i].text, f->streams[i].len}))
+            return true;
+    return f->flags & ESDB_WITH_SYSTEM;
+}
+
 /* ---- names ---- */
 
 static int compare(const void *a, const void *b) {

@@ -25,6 +25,7 @@ int es_stream_filter_init(struct es_stream_filter *f, const struct esdb_query *q
 void es_stream_filter_release(struct es_stream_filter *f);
 
 bool es_stream_filter_wants(struct es_stream_filter *f, struct esdb_text stream);
+bool es_stream_filter_may_want_system(const struct es_stream_filter *f);
 
 /* If all streams are given by name, returns the names without duplicates, in byte order; *names is the caller's, the
  * strings are the filter's. NULL: there are patterns, or all streams are wanted. -ENOMEM. */

@@ -39,13 +39,6 @@ static bool cover(struct patterns patterns, bool takes_prefixes, struct es_inter
     return out->count > 0;
 }
 
-static bool may_want_system_streams(const struct es_stream_filter *s) {
-    for (size_t i = 0; i < s->stream_count; i++)
-        if (fmt_is_system((struct esdb_text){s->streams[i].text, s->streams[i].len}))
-            return true;
-    return s->flags & ESDB_WITH_SYSTEM;
-}
-
 struct es_interest es_cursor_interest(const esdb_cursor *c) {
     if (c->upcaster)
         return es_cursor_interest(c->stored);
@@ -60,7 +53,7 @@ struct es_interest es_cursor_interest(const esdb_cursor *c) {
     if (cover(streams, false, &interest) || cover(types, false, &interest) || cover(streams, true, &interest) ||
         cover(types, true, &interest))
         return interest;
-    if (may_want_system_streams(s))
+    if (es_stream_filter_may_want_system(s))
         return (struct es_interest){0};
     return (struct es_interest){.count = 1, .channels = {FMT_CHANNEL_OF_USERS}};
 }

@@ -99,6 +99,8 @@ static int open_segment(struct es_key_scan *s, struct esdb_error *err) {
         s->told_segment = true; /* reopen it */
         return ESDB_ECORRUPT;
     }
+    if (rc == 0)
+        es_leaps_thin_out(s->leaps, &s->view, &s->visible, &s->ordinals);
     s->seen++;
     s->segments++;
     if (rc == 0 && s->view.seg->header.rewritten_us != 0)

@@ -6,6 +6,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/index/point_read.h"
 #include "libcore/log/recover.h"
+#include "libcore/query/leaps.h"
 
 struct es_key_scan {
     esdb *db;
@@ -14,7 +15,8 @@ struct es_key_scan {
     bool reverse;
     uint64_t from_position, to_position;
     struct es_horizon visible;
-    uint64_t *names; /* segments, ascending; owned */
+    struct es_leaps *leaps; /* the caller may set it before it reads; borrowed */
+    uint64_t *names;        /* segments, ascending; owned */
     size_t count, seen;
     bool open, told_segment, told_end;
     bool lacks_beginning; /* of the log, which is still to be reported; any other gap shows in the segment before it */

@@ -297,6 +297,7 @@ void es_matches_release(struct es_matches *m) {
 /* Unlike es_view_open(), this builds no index, which would cost more than the walk. */
 static bool open_view(struct es_matches *m, esdb *db, struct es_segment *seg, const struct es_horizon *visible) {
     m->view = (struct es_view){.db = db, .seg = seg, .live = seg->name == visible->segment};
+    m->view.end_position = m->view.live ? visible->end_position : UINT64_MAX;
     if (seg->is_abandoned)
         return false;
     if (m->view.live) {
@@ -340,14 +341,31 @@ bool es_matches_open(struct es_matches *m, esdb *db, struct es_segment *seg, con
         m->live = calloc(1, sizeof *m->live + m->to / 8 + 1);
     m->is_open = m->view.live ? m->live != NULL : collect_places(m, passed);
     m->window.never_maps = true;
+    m->visible = visible;
+    m->returned = 0;
     m->segments += m->is_open;
     if (!m->is_open)
         close_segment(m);
     return m->is_open;
 }
 
+/* Passes the events before the next stretch, once the matches have turned out to be many. */
+static void leap(struct es_matches *m) {
+    struct es_stretch s;
+    if (m->from == m->to || !es_leaps_pay(m->leaps, &m->view, m->returned++))
+        return;
+    const uint32_t ordinal = (uint32_t)(m->reverse ? m->to - 1 : m->from);
+    if (!es_leaps_find(m->leaps, m->view.seg, m->visible, ordinal, m->reverse, &s))
+        pass(m, m->to - m->from);
+    else if (m->reverse)
+        m->to = MAX(m->from, MIN(m->to, s.to));
+    else
+        m->from = MIN(m->to, MAX(m->from, s.from));
+}
+
 bool es_matches_next(struct es_matches *m, struct fmt_event *out, uint64_t *position) {
     const uint64_t first = m->view.seg->header.first_position;
+    leap(m);
     if (m->view.live ? next_live(m, out) : next_sealed(m, out)) {
         *position = first + (m->reverse ? m->to - 1 : m->from);
         pass(m, 1);

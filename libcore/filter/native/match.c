@@ -8,6 +8,7 @@
 #include "libcore/base/error.h"
 #include "libcore/filter/native/needle.h"
 #include "libcore/filter/native/node.h"
+#include "libcore/filter/native/zone_probe.h"
 
 enum match_kind {
     MATCH_OBJECT,    /* is an object, and every child matches the member with its key */
@@ -155,6 +156,34 @@ void es_match_offer_needles(const struct es_match *root, struct es_needle *best,
         if (part->field == ES_FIELD_DATA || part->field == ES_FIELD_METADATA)
             offer_needles(part, (struct es_needle_scope){.in_metadata = part->field == ES_FIELD_METADATA}, best,
                           sample);
+}
+
+/* ---- zones ---- */
+
+/* `member` is NULL within an array, whose elements have neither names nor facts. */
+static uint64_t zones_of(const struct es_match *n, const struct es_zone_member *member, const struct es_zone_probe *p) {
+    if (n->kind == MATCH_EQ && member)
+        return es_zones_with_value(p, *member, &n->operand);
+    if (n->kind == MATCH_EQ || n->kind == MATCH_PREFIX)
+        return n->operand.kind == ES_STRING ? es_zones_with_text(p, n->operand.text, ES_ALL_ZONES) : ES_ALL_ZONES;
+    uint64_t any = 0, all = ES_ALL_ZONES;
+    for (const struct es_match *part = n->child; part; part = part->next) {
+        struct es_zone_member inner = member ? *member : (struct es_zone_member){0};
+        if (n->kind == MATCH_OBJECT)
+            inner = es_zone_member_of(inner, part->key);
+        const uint64_t zones = zones_of(part, member && n->kind != MATCH_ARRAY ? &inner : NULL, p);
+        any |= zones;
+        all &= zones;
+    }
+    return n->kind == MATCH_IN ? any : all;
+}
+
+uint64_t es_match_zones(const struct es_match *root, const struct es_zone_probe *p) {
+    uint64_t zones = ES_ALL_ZONES;
+    for (const struct es_match *part = root->child; part; part = part->next)
+        if (part->field == ES_FIELD_DATA)
+            zones &= zones_of(part, &(struct es_zone_member){0}, p);
+    return zones;
 }
 
 /* ---- compiling ---- */
