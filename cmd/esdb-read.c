@@ -192,7 +192,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         es_audience()->is_watched = !a->explains_in_json;
 }
 
-static void explain_json(const struct esdb_explain *x, const char *reason, uint64_t us) {
+static void explain_json(const struct esdb_explain *x, const char *reason, uint64_t zones_skipped, uint64_t us) {
     char visible[4 * sizeof x->failure];
     size_t len = cmd_make_visible(x->failure, strlen(x->failure), "", visible); /* stderr may be a terminal */
     struct es_buffer *b = cmd_record();
@@ -203,6 +203,7 @@ static void explain_json(const struct esdb_explain *x, const char *reason, uint6
     es_put_number(b, "segments", x->segments);
     es_put_number(b, "segments_read", x->segments_read);
     es_put_number(b, "segments_skipped", x->segments - x->segments_read);
+    es_put_number(b, "zones_skipped", zones_skipped);
     es_put_number(b, "events_read", x->events_read);
     es_put_number(b, "events", x->events);
     es_put_number(b, "asked_jq", x->asked_jq);
@@ -221,13 +222,14 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     uint64_t us = es_monotonic_us() - a->begin_us;
     struct esdb_explain x;
     char reason[ES_REASON_SIZE];
+    uint64_t zones, zones_skipped = es_cursor_skipped_zones(cursor, &zones);
 
     esdb_cursor_explain(cursor, &x);
     es_cursor_reason(cursor, reason);
     cmd_print_flush(cmd_stdout());
     cmd_out_flush(cmd_stdout());
     if (a->explains_in_json) {
-        explain_json(&x, reason, us);
+        explain_json(&x, reason, zones_skipped, us);
         return;
     }
     cmd_message("path: %s%s%s", x.path, x.key[0] ? ", by " : "", x.key);
@@ -235,8 +237,10 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     if (x.select[0])
         cmd_message("select: %s, jq was asked about %" PRIu64 " events", x.select, x.asked_jq);
     cmd_message("segments: %" PRIu64 " read, %" PRIu64 " skipped", x.segments_read, x.segments - x.segments_read);
+    if (zones > 0)
+        cmd_message("zones: %" PRIu64 " of %" PRIu64 " skipped", zones_skipped, zones);
     if (a->archive)
-        cmd_message("archives: read too; the figures are those of the log");
+        cmd_message("archives: read too, but not counted here; " CMD_LEAVE_OUT_ARCHIVES);
     cmd_message("events: %" PRIu64 " looked at, %" PRIu64 " matched, %.1f ms", x.events_read, x.events,
                 (double)us / 1000);
 }
@@ -424,6 +428,8 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
     if (a->explains)
         explain(a, stored);
+    if (merged)
+        cmd_hint_at_archives(q, es_archive_cursor_unpacked(merged));
     failed = report_select(stored, merged);
     esdb_archive_cursor_close(merged);
     esdb_cursor_close(stored);

@@ -1,6 +1,8 @@
 /* doubts.c: see doubts.h. */
 #include "cmd/read/doubts.h"
 
+#include <inttypes.h>
+
 #include "cmd/options/arguments.h"
 #include "cmd/options/parser.h"
 #include "cmd/process/served.h"
@@ -138,6 +140,17 @@ void cmd_hint_at_names(esdb *db, const struct esdb_query *q, uint64_t count) {
         cmd_suggest_for_empty(db, q);
     else
         cmd_suggest_for_found(db, q);
+}
+
+void cmd_hint_at_archives(const struct esdb_query *q, uint64_t unpacked) {
+    enum { MANY = 100000 }; /* fewer take no time that a person would notice */
+    const bool has_start = cmd_has("since") || cmd_has("from") || cmd_has("versions");
+
+    if (unpacked >= MANY && (q->match.at || q->select.at) && !has_start && !cmd_has("with-archive") &&
+        !cmd_has("explain"))
+        es_hint("archives have no index, so this search has unpacked %" PRIu64
+                " archived events; " CMD_LEAVE_OUT_ARCHIVES,
+                unpacked);
 }
 
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q) {

@@ -16,6 +16,11 @@ void cmd_hint_at_absent_keys(const esdb_tally *t);
 /* After a read that reached its limit at this position, points out if a count or ranking lacks further events. */
 void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position);
 
+#define CMD_LEAVE_OUT_ARCHIVES "to leave them out, use --no-archive, or --since for a later start"
+
+/* After a read that has unpacked so many archived events, points out if those have made a search slow. */
+void cmd_hint_at_archives(const struct esdb_query *q, uint64_t unpacked);
+
 /* Gives the hints after a read. */
 void cmd_hint_at_result(esdb *db, const struct esdb_query *q);
 

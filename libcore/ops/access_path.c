@@ -33,3 +33,9 @@ void es_cursor_reason(const esdb_cursor *c, char out[ES_REASON_SIZE]) {
         snprintf(out, ES_REASON_SIZE, "%s%s", general_reason(reader),
                  p->by_threads > 0 ? "; there are enough events to read ahead" : "");
 }
+
+uint64_t es_cursor_skipped_zones(const esdb_cursor *c, uint64_t *all) {
+    const struct es_zone_counts counts = es_leaps_counts(c->stored ? c->stored->leaps : c->leaps);
+    *all = counts.all;
+    return counts.skipped;
+}

@@ -9,4 +9,7 @@
 /* Writes the reason for the `path` of esdb_cursor_explain(), for people. */
 void es_cursor_reason(const esdb_cursor *c, char out[ES_REASON_SIZE]);
 
+/* Returns how many zones the cursor has skipped, and in *all how many the segments have in which it has looked for such. */
+uint64_t es_cursor_skipped_zones(const esdb_cursor *c, uint64_t *all);
+
 #endif

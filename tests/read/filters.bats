@@ -219,7 +219,7 @@ positions() { esdb-read "$@" | jq .position | paste -sd' '; }
     run_split esdb-read --all --explain=json --where shop=north --fields position
     assert_equal "$status" 0
     assert_equal "$output" $'{"position":0}\n{"position":2}\n{"position":3}'
-    assert_equal "$(jq -c 'keys_unsorted' <<<"$stderr")" '["path","key","select","segments","segments_read","segments_skipped","events_read","events","asked_jq","failed","milliseconds","reason"]'
+    assert_equal "$(jq -c 'keys_unsorted' <<<"$stderr")" '["path","key","select","segments","segments_read","segments_skipped","zones_skipped","events_read","events","asked_jq","failed","milliseconds","reason"]'
     assert_equal "$(jq -c '[.events, .segments, (.milliseconds < 10000)]' <<<"$stderr")" '[3,1,true]'
     run_split esdb-read --all --explain --count
     assert_equal "$output" 8

@@ -41,11 +41,12 @@ struct es_archive_merge {
     struct es_stream_archive *archives; /* one for each of the catalog; owned */
     struct es_archived_stream *streams; /* by name; owned */
     size_t stream_count;
-    struct es_heap waiting; /* the streams that have archives left, by their bounds */
-    struct es_heap runs;    /* owned; by the ranks of their heads */
-    uint64_t opened;        /* archives so far */
-    unsigned ahead;         /* archives that have a sifting */
-    bool has_taken;         /* the event of the first run was taken, and may still be in use */
+    struct es_heap waiting;   /* the streams that have archives left, by their bounds */
+    struct es_heap runs;      /* owned; by the ranks of their heads */
+    uint64_t opened;          /* archives so far */
+    uint64_t opened_versions; /* that they span */
+    unsigned ahead;           /* archives that have a sifting */
+    bool has_taken;           /* the event of the first run was taken, and may still be in use */
     bool has_position;
     uint64_t position; /* of the latest event */
     struct esdb_text prepared;
@@ -437,6 +438,7 @@ static int open_next(struct es_archive_merge *m, struct esdb_error *err) {
     read_ahead(m);
     a->was_opened = true;
     m->opened++;
+    m->opened_versions += a->listed.to - a->listed.from + 1;
     int rc = sift(m, s, a, a->is_gone ? NULL : take_sifting(m, a), 0, &x, &owner, err);
     if (x) {
         learn(m, s, a, x, owner);
@@ -584,4 +586,8 @@ int es_archive_merge_is_whole(const struct es_archive_merge *m, const struct esd
         rc = es_archive_catalog_is_whole(m->location, &read, q, range_of, m, err);
     es_archive_catalog_release(&read);
     return rc;
+}
+
+uint64_t es_archive_merge_opened_versions(const struct es_archive_merge *m) {
+    return m->opened_versions;
 }

@@ -42,4 +42,7 @@ struct esdb_text es_archive_merge_prepared(const struct es_archive_merge *m, con
 /* esdb_archive_is_whole() for the archives that the merge has listed, without the versions that it has found to be outside the query. */
 int es_archive_merge_is_whole(const struct es_archive_merge *m, const struct esdb_query *q, struct esdb_error *err);
 
+/* Returns how many versions the archives span that it has opened. */
+uint64_t es_archive_merge_opened_versions(const struct es_archive_merge *m);
+
 #endif

@@ -266,6 +266,10 @@ int esdb_archive_cursor_next(esdb_archive_cursor *c, struct esdb_event *out, str
     return rc == ESDB_END && c->stored ? end_merge(c, err) : rc;
 }
 
+uint64_t es_archive_cursor_unpacked(const esdb_archive_cursor *c) {
+    return es_archive_merge_opened_versions(c->merge);
+}
+
 void esdb_archive_cursor_explain(const esdb_archive_cursor *c, struct esdb_explain *out) {
     *out = (struct esdb_explain){.path = "archives", .key = "", .select = ""};
     if (c->upcaster)

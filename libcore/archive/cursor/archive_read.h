@@ -23,4 +23,7 @@ bool es_archive_is_only_location(const esdb_archive *a);
 /* Finds how far the archives have been read. False: to their end. */
 bool es_archive_cursor_position(const esdb_archive_cursor *c, uint64_t *out);
 
+/* Returns about how many events it has unpacked. */
+uint64_t es_archive_cursor_unpacked(const esdb_archive_cursor *c);
+
 #endif
