@@ -64,14 +64,22 @@ def timed(command: str, before: str, answer: str) -> tuple[float, float]:
     return seconds, float(re.findall(r"[0-9]+(?:\.[0-9]+)?", output + shell(answer))[-1])
 
 
-def read_afresh(directory: str) -> None:
-    """Evicts the files from the page cache, and reads them again. Writing may have left them in smaller pages than reading does, which
-    can make a program that maps them 2.5 times as slow."""
+def evict(directory: str) -> None:
+    """Evicts the files from the page cache."""
     for path in Path(directory).rglob("*"):
         if path.is_file():
             with path.open("rb", buffering=0) as file:
                 os.fsync(file.fileno())
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def read_afresh(directory: str) -> None:
+    """Evicts the files, and reads them again. Writing may have left them in smaller pages than reading does, which can make a program
+    that maps them 2.5 times as slow."""
+    evict(directory)
+    for path in Path(directory).rglob("*"):
+        if path.is_file():
+            with path.open("rb", buffering=0) as file:
                 while file.read(128 << 10):
                     pass
 
