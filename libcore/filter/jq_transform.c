@@ -4,19 +4,13 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
 #include "libcore/filter/event_copy.h"
 #include "libcore/filter/jq_filter.h"
-#include "libcore/filter/native/predicate.h"
-#include "libcore/filter/syntax/named_field.h"
 #include "libcore/os/tiny_sizes.h"
-
-#define ROOM_PER_BYTE 16     /* of an event: enough for outputs that are four times as large */
-#define ROOM_MAX (64u << 20) /* larger outputs are left to libjq, which has its own limit */
 
 /* The entries in a batch, most of which may only wait for an earlier one. */
 #define WAITING_MAX ES_SIZE(4096, ES_TINY_JQ_BATCHES, 2)
@@ -24,13 +18,11 @@
 
 struct esdb_jq {
     struct es_jq_queue queue;
-    struct es_pool memory;           /* the program and its arguments */
-    struct es_predicate *native;     /* NULL: the program has no native form */
-    _Atomic enum es_numbers numbers; /* asked for when an output first depends on it */
-    size_t waiting;                  /* entries in the open batch */
-    struct es_buffer room;           /* for native evaluation */
-    struct es_buffer output;         /* output not taken yet, or what was last taken: see `taken` */
-    struct es_buffer silent;         /* u64 positions of events without output, likewise */
+    struct es_jq_native native;
+    struct es_pool memory;   /* the program and its arguments */
+    size_t waiting;          /* entries in the open batch */
+    struct es_buffer output; /* output not taken yet, or what was last taken: see `taken` */
+    struct es_buffer silent; /* u64 positions of events without output, likewise */
     bool taken;
     bool keeps_failed;       /* then the note of an entry with a line is its event, from es_event_save() */
     struct es_buffer failed; /* for each failure: struct failed_header, the reason, that note */
@@ -42,16 +34,15 @@ struct failed_header {
     bool has_output;
 };
 
-/* Only libjq checks arguments, and explains syntax errors. Only there is logged_us part of the whole event. */
+/* Only libjq checks arguments, and explains syntax errors. */
 static int compile(struct esdb_jq *t, struct esdb_error *err) {
     struct es_jq_queue *q = &t->queue;
     struct esdb_text *arguments = &q->options.arguments;
     if (es_pool_keep(&t->memory, &q->program) < 0 || (arguments->at && es_pool_keep(&t->memory, arguments) < 0))
         return es_fail(err, -ENOMEM, "jq");
-    if (arguments->at || es_names_field(q->program, "logged_us") ||
-        es_predicate_compile(q->program, &t->native, NULL) != 0)
-        return es_jq_queue_start(q, err);
-    return 0;
+    if (!arguments->at)
+        es_jq_native_init(&t->native, q->program, ES_KEEPS_LONG_INTEGERS);
+    return t->native.program ? 0 : es_jq_queue_start(q, err);
 }
 
 int esdb_jq_open(struct esdb_text program, const struct esdb_jq_options *o, esdb_jq **out, struct esdb_error *err) {
@@ -75,9 +66,8 @@ void esdb_jq_close(esdb_jq *t) {
     if (!t)
         return;
     es_jq_queue_release(&t->queue);
-    es_predicate_close(t->native);
+    es_jq_native_release(&t->native);
     es_pool_release(&t->memory);
-    es_buffer_release(&t->room);
     es_buffer_release(&t->output);
     es_buffer_release(&t->silent);
     es_buffer_release(&t->failed);
@@ -91,31 +81,11 @@ void es_jq_stop(esdb_jq *t) {
 /* ---- native evaluation ---- */
 
 bool es_jq_is_native(const esdb_jq *t) {
-    return t->native != NULL;
-}
-
-struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
-                                      const struct esdb_event *e, char *room, size_t size,
-                                      struct es_mixed_types *noted) {
-    enum es_numbers numbers = atomic_load_explicit(known, memory_order_relaxed);
-    struct esdb_text lines = es_predicate_print(p, e, &numbers, room, size, noted);
-    if (numbers != ES_NUMBERS_WANTED)
-        return lines;
-    *known = numbers = es_jq_ask_about_numbers();
-    return es_predicate_print(p, e, &numbers, room, size, noted);
+    return t->native.program != NULL;
 }
 
 struct esdb_text es_jq_at_once(esdb_jq *t, const struct esdb_event *e, char *room, size_t size) {
-    return es_jq_print_natively(t->native, &t->numbers, e, room, size, NULL);
-}
-
-static struct esdb_text evaluate(struct esdb_jq *t, const struct esdb_event *e) {
-    size_t size = ES_JQ_ROOM + ROOM_PER_BYTE * (e->data.len + e->metadata.len);
-    if (size > ROOM_MAX)
-        size = ROOM_MAX;
-    if (!t->native || es_buffer_reserve(&t->room, size) < 0)
-        return (struct esdb_text){NULL, 0};
-    return es_jq_at_once(t, e, t->room.chars, size);
+    return es_jq_print_natively(t->native.program, e, room, size, NULL);
 }
 
 /* ---- events on which the program has failed ---- */
@@ -199,7 +169,7 @@ static int run(struct esdb_jq *t, bool all, struct esdb_error *err) {
 
 int esdb_jq_put(esdb_jq *t, const struct esdb_event *e, struct esdb_error *err) {
     struct es_jq_entries *batch = &t->queue.open;
-    struct esdb_text lines = evaluate(t, e);
+    struct esdb_text lines = es_jq_native_lines(&t->native, e);
     if (lines.at && es_jq_is_idle(t))
         return keep(t, &(struct es_jq_reply){.position = e->position, .note = lines}, err);
     if (lines.at)

@@ -3,9 +3,7 @@
 #define ES_FILTER_JQ_TRANSFORM_H
 
 #include "libcore/esdb.h"
-#include "libcore/filter/native/predicate.h"
-
-#define ES_JQ_ROOM (32u << 10) /* enough for most events */
+#include "libcore/filter/jq_native.h"
 
 /* Returns whether the program has a native form. */
 bool es_jq_is_native(const esdb_jq *jq);
@@ -16,11 +14,6 @@ bool es_jq_is_idle(const esdb_jq *jq);
 /* Returns the lines that a native program outputs for an event, in `room`. Absent: the event needs esdb_jq_put(). Any
  * thread may call it at any time. */
 struct esdb_text es_jq_at_once(esdb_jq *jq, const struct esdb_event *e, char *room, size_t size);
-
-/* The same without a handle. When an output first depends on how libjq prints numbers, it asks, and notes that in *known. */
-struct esdb_text es_jq_print_natively(const struct es_predicate *p, _Atomic enum es_numbers *known,
-                                      const struct esdb_event *e, char *room, size_t size,
-                                      struct es_mixed_types *noted);
 
 /* An event on which the program has failed. The texts are valid until the next call with the handle. */
 struct es_jq_failed_event {

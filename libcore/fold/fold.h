@@ -18,6 +18,7 @@
 
 #include "format/text/json_path.h"
 #include "libcore/base/error.h"
+#include "libcore/filter/jq_native.h"
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/path.h"
@@ -103,8 +104,8 @@ struct es_fold_window {
 
 /* A reducer as long as it does without libjq. */
 struct es_fold_native {
-    struct es_predicate *program; /* owned; NULL: libjq gets all further events */
-    struct es_buffer input, room;
+    struct es_jq_native reducer; /* without a program, libjq gets all further events */
+    struct es_buffer input;
     size_t input_size; /* of all states and events that it has read */
 };
 

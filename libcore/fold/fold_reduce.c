@@ -14,7 +14,6 @@
 #include "format/text/encoding.h"
 #include "libcore/base/json_writer.h"
 #include "libcore/base/number.h"
-#include "libcore/filter/jq_transform.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
 #include "libcore/filter/prune/pruner.h"
@@ -25,7 +24,6 @@
 
 /* The native evaluator reads the whole state again for each event. It reads this much in less time than libjq takes to start. */
 #define NATIVE_INPUT_MAX ES_SIZE(1u << 20, ES_TINY_JQ_BATCHES, 200)
-#define NATIVE_ROOM (256u << 10) /* for the values that a program makes; libjq does an event that needs more */
 
 /* ---- numbers ---- */
 
@@ -98,19 +96,16 @@ static bool may_reach_out(struct esdb_text program) {
     return lowest < 0;
 }
 
-/* Leaves f->native.program NULL if the program has no native form. A mistake in it is left for libjq to explain. */
 static void compile_natively(esdb_fold *f) {
     struct es_buffer text = {0};
     if (wrap(".data.event as $event | .data.state | ", f->program, &text) == 0)
-        (void)es_predicate_compile(es_buffer_text(&text), &f->native.program, NULL);
+        es_jq_native_init(&f->native.reducer, es_buffer_text(&text), ES_KEEPS_LONG_INTEGERS);
     es_buffer_release(&text);
 }
 
 static void release_native(struct es_fold_native *n) {
-    es_predicate_close(n->program);
-    n->program = NULL;
+    es_jq_native_release(&n->reducer);
     es_buffer_release(&n->input);
-    es_buffer_release(&n->room);
 }
 
 int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
@@ -128,7 +123,7 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     if (rc < 0)
         return es_fail(err, rc, "fold");
     compile_natively(f);
-    rc = f->native.program ? 0 : es_jq_queue_start(&f->jq, &why);
+    rc = f->native.reducer.program ? 0 : es_jq_queue_start(&f->jq, &why);
     if (rc == ESDB_EUSAGE)
         compile_alone(f, err);
     return es_pass_on(err, rc, &why);
@@ -148,7 +143,6 @@ void es_fold_reduce_release(esdb_fold *f) {
 
 /* Returns the program's only output. Absent: libjq must do this event. */
 static struct esdb_text evaluate_natively(esdb_fold *f, const struct es_fold_state *s, struct esdb_text event) {
-    static _Atomic enum es_numbers numbers; /* for all folds, or a server would start a helper for each */
     struct es_fold_native *n = &f->native;
     n->input_size += s->json.len + event.len;
     if (n->input_size > NATIVE_INPUT_MAX)
@@ -158,14 +152,8 @@ static struct esdb_text evaluate_natively(esdb_fold *f, const struct es_fold_sta
     es_fold_put(&n->input, "state", f, s, false);
     es_put_json(&n->input, "event", event);
     es_put_end(&n->input);
-    if (n->input.failed || es_buffer_reserve(&n->room, NATIVE_ROOM) < 0)
-        return fmt_text(NULL);
-
     const struct esdb_event both = {.data = es_buffer_text(&n->input)};
-    struct esdb_text lines = es_jq_print_natively(n->program, &numbers, &both, n->room.chars, NATIVE_ROOM, NULL);
-    if (lines.len == 0 || memchr(lines.at, '\n', lines.len - 1))
-        return fmt_text(NULL);
-    return (struct esdb_text){lines.at, lines.len - 1};
+    return n->input.failed ? fmt_text(NULL) : es_jq_native_value(&n->reducer, &both);
 }
 
 /* Returns false, with the state unchanged, if libjq must do this event. */
@@ -342,7 +330,7 @@ int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e,
         w->json.len = item.at;
         return refuse_inexact(f, e, inexact, err);
     }
-    if (f->native.program) {
+    if (f->native.reducer.program) {
         assert(item.at == 0); /* no earlier event waits for libjq */
         if (reduce_natively(f, &f->state[state], pruned)) {
             w->json.len = 0;

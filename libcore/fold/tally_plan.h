@@ -48,9 +48,8 @@ struct es_tally_plan {
     size_t key_expressions;       /* how many of the parts are expressions */
     struct es_log_time *log_time; /* borrowed; NULL: periods use epoch_us */
     bool allows_jq;
-    bool is_native;                  /* every expression has a native form */
-    _Atomic enum es_numbers numbers; /* see es_jq_print_natively() */
-    struct es_buffer jq_program;     /* all expressions, for the events that need libjq; empty: there are none */
+    bool is_native;              /* every expression has a native form */
+    struct es_buffer jq_program; /* all expressions, for the events that need libjq; empty: there are none */
 };
 
 /* Fills a plan that is all zero. Release it even after a failure. ESDB_EUSAGE, -ENOMEM. */

@@ -6,7 +6,7 @@
 
 #include "format/checksum.h"
 #include "format/text/base64.h"
-#include "libcore/filter/jq_transform.h"
+#include "libcore/filter/jq_native.h"
 #include "libcore/filter/parse.h"
 #include "libcore/fold/fold.h"
 #include "libcore/fold/fold_path.h"
@@ -346,8 +346,8 @@ static bool put_native_keys(struct evaluation *v, char *room) {
     for (size_t i = 0; i < t->parts; i++) {
         if (t->part[i].kind != ES_PART_EXPRESSION)
             continue;
-        v->lines[i] = es_jq_print_natively(t->part[i].native, &t->numbers, v->event, room + used, ES_JQ_ROOM - used,
-                                           &v->cache->mixed_types);
+        v->lines[i] =
+            es_jq_print_natively(t->part[i].native, v->event, room + used, ES_JQ_ROOM - used, &v->cache->mixed_types);
         if (!v->lines[i].at)
             return false;
         used += v->lines[i].len;
@@ -362,8 +362,8 @@ static bool put_native_inputs(struct evaluation *v, char *room, bool *has_severa
     for (size_t i = 0; i < t->statistics; i++) {
         if (!t->statistic[i].is_expression)
             continue;
-        struct esdb_text lines = es_jq_print_natively(t->statistic[i].native, &t->numbers, v->event, room, ES_JQ_ROOM,
-                                                      &v->cache->mixed_types);
+        struct esdb_text lines =
+            es_jq_print_natively(t->statistic[i].native, v->event, room, ES_JQ_ROOM, &v->cache->mixed_types);
         if (!lines.at)
             return false;
         while (lines.len > 0) {

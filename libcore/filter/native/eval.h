@@ -18,6 +18,7 @@ struct es_run {
     struct es_mixed_types mixed_types;
     struct es_mixed_types left_out; /* a word that has made the current condition false */
     bool has_ordered_null;          /* against a number */
+    bool defers_parsed_integers;    /* as the predicate does */
     struct es_data_members data;
     struct es_value variable[ES_SLOTS_MAX];
 };

@@ -138,6 +138,7 @@ struct es_predicate {
     struct es_node *root;   /* --select */
     size_t node_count;
     struct es_regex_engine *engine; /* NULL: regular expressions are left to jq */
+    bool defers_parsed_integers;    /* see number.h */
 };
 
 /* Returns the condition of --select, without a select() around all of it. */

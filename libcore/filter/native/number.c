@@ -96,12 +96,26 @@ static struct esdb_text print_double(double x, char room[ES_DOUBLE_ROOM]) {
     return fmt_text(room);
 }
 
-static bool is_long_integer(struct esdb_text text) {
-    fmt_text_skip(&text, "-");
-    for (size_t i = 0; i < text.len; i++)
-        if (!fmt_is_digit(text.at[i]))
+bool es_number_is_long_integer(struct esdb_text number) {
+    int64_t small;
+    fmt_text_skip(&number, "-");
+    if (number.len <= DIGITS_EXACT)
+        return false;
+    for (size_t i = 0; i < number.len; i++)
+        if (!fmt_is_digit(number.at[i]))
             return false;
-    return text.len > DIGITS_EXACT;
+    return !es_number_small(number, &small);
+}
+
+void es_predicate_defer_parsed_integers(struct es_predicate *p) {
+    p->defers_parsed_integers = true;
+}
+
+bool es_text_may_have_long_integer(struct esdb_text text) {
+    size_t digits = 0;
+    for (size_t i = 0; i < text.len && digits <= DIGITS_EXACT; i++)
+        digits = fmt_is_digit(text.at[i]) ? digits + 1 : 0;
+    return digits > DIGITS_EXACT;
 }
 
 struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]) {
@@ -110,7 +124,7 @@ struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers 
     double x;
     if (v->small)
         return v->negated && v->integer == 0 ? ABSENT : text; /* jq 1.8 drops the sign of the literal -0 */
-    if (is_long_integer(text)) /* it keeps its digits, even where jq 1.6 would round them */
+    if (es_number_is_long_integer(text)) /* it keeps its digits, even where jq 1.6 would round them */
         return text;
     if (!take_apart(text, &d) || d.decimals > d.count + 5) /* 0.0000001 is kept as 1E-7 */
         return ABSENT;

@@ -18,6 +18,13 @@
  * *numbers is ES_NUMBERS_UNKNOWN, that becomes ES_NUMBERS_WANTED. */
 struct esdb_text es_number_as_printed(const struct es_value *v, enum es_numbers *numbers, char room[ES_DOUBLE_ROOM]);
 
+/* Returns whether a number is written as an integer, and lies beyond 2^53. Only for these does the evaluator differ from jq 1.6. */
+bool es_number_is_long_integer(struct esdb_text number);
+
+/* Makes the predicate leave an event to jq if tonumber or fromjson may find such an integer in a string. */
+void es_predicate_defer_parsed_integers(struct es_predicate *p);
+bool es_text_may_have_long_integer(struct esdb_text text);
+
 /* Returns false if the value is no number, or if versions of jq may convert it differently. */
 bool es_number_to_double(const struct es_value *v, double *out);
 

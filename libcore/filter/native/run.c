@@ -11,6 +11,7 @@ struct es_value es_run_init(struct es_run *r, const struct es_predicate *p, cons
     r->data.object = NULL;
     r->budget = (int64_t)(e->data.len + e->metadata.len + 1024) * WORK_MAX;
     r->node_count = p->node_count;
+    r->defers_parsed_integers = p->defers_parsed_integers;
     r->depth = 0;
     r->mixed_types.is_found = r->left_out.is_found = r->has_ordered_null = false;
     return (struct es_value){.kind = ES_OBJECT, .event = e};

@@ -2,6 +2,7 @@
 #include "format/text/json.h"
 #include "format/text/utf8.h"
 #include "libcore/filter/native/builtin.h"
+#include "libcore/filter/native/number.h"
 
 /* ---- searching ---- */
 
@@ -200,13 +201,20 @@ bool es_fn_tostring(struct es_run *r, struct es_value *v, const struct es_value 
     return v->kind == ES_STRING || es_fn_tojson(r, v, argument);
 }
 
-/* Takes only strict JSON; libjq accepts more. */
+/* Finds the text of a string and the JSON in it. Takes only strict JSON; libjq accepts more. */
+static bool scan_string(struct es_run *r, const struct es_value *v, struct esdb_text *text,
+                        struct fmt_json_value *json) {
+    struct fmt_json_error wrong;
+    if (!es_run_text(r, v, text) || (r->defers_parsed_integers && es_text_may_have_long_integer(*text)))
+        return false;
+    return fmt_json_scan(text->at, text->len, json, &wrong) == FMT_JSON_OK;
+}
+
 bool es_fn_fromjson(struct es_run *r, struct es_value *v, const struct es_value *argument) {
     struct esdb_text text;
     struct fmt_json_value json;
-    struct fmt_json_error wrong;
     (void)argument;
-    if (!es_run_text(r, v, &text) || fmt_json_scan(text.at, text.len, &json, &wrong) != FMT_JSON_OK)
+    if (!scan_string(r, v, &text, &json))
         return false;
     char *compact = es_run_take(r, json.len);
     if (!compact)
@@ -219,12 +227,10 @@ bool es_fn_fromjson(struct es_run *r, struct es_value *v, const struct es_value 
 bool es_fn_tonumber(struct es_run *r, struct es_value *v, const struct es_value *argument) {
     struct esdb_text text;
     struct fmt_json_value json;
-    struct fmt_json_error wrong;
     (void)argument;
     if (v->kind == ES_NUMBER)
         return true;
-    if (!es_run_text(r, v, &text) || fmt_json_scan(text.at, text.len, &json, &wrong) != FMT_JSON_OK ||
-        json.len != text.len)
+    if (!scan_string(r, v, &text, &json) || json.len != text.len)
         return false;
     es_value_of_json(text, v);
     return v->kind == ES_NUMBER;

@@ -53,7 +53,7 @@ static void compare(const char *program, const char *init, unsigned flags, size_
 
     esdb_fold *native = open_fold(program, init, flags), *plain = open_fold(with_comment.at, init, flags);
 
-    assert_null(plain->native.program);
+    assert_null(plain->native.reducer.program);
 
     char *got = outcome(native, count), *expected = outcome(plain, count);
 
