@@ -6,6 +6,7 @@
 
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_queue.h"
+#include "libcore/filter/native/node.h"
 #include "libcore/filter/native/number.h"
 #include "libcore/filter/syntax/lexer.h"
 #include "libcore/filter/syntax/named_field.h"
@@ -49,6 +50,13 @@ void es_jq_native_release(struct es_jq_native *n) {
     es_predicate_close(n->program);
     n->program = NULL;
     es_buffer_release(&n->room);
+}
+
+bool es_jq_is_native_and_single(struct esdb_text program) {
+    struct es_predicate *p = NULL;
+    const bool is_single = es_predicate_compile(program, &p, NULL) == 0 && !p->root->many;
+    es_predicate_close(p);
+    return is_single;
 }
 
 /* ---- events ---- */

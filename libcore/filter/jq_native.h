@@ -30,6 +30,9 @@ struct es_jq_native {
 void es_jq_native_init(struct es_jq_native *n, struct esdb_text program, enum es_long_integers integers);
 void es_jq_native_release(struct es_jq_native *n);
 
+/* Returns whether a program has a native form, and never more than one output in that. */
+bool es_jq_is_native_and_single(struct esdb_text program);
+
 /* Returns the outputs for an event as lines, which are valid until the next call. Absent: libjq must do this event. */
 struct esdb_text es_jq_native_lines(struct es_jq_native *n, const struct esdb_event *e);
 

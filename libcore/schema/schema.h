@@ -4,7 +4,7 @@
  *   schema_set.c       all schemas of a store at one position
  *   schema_change.c    registering, unregistering, enforcing
  *   schema_apply.c     upcasting and checking events, by way of
- *   schema_jq.c        steps and checks in jq, and
+ *   schema_jq.c        steps and checks in jq, natively or in libjq, and
  *   schema_command.c   checks by a command of this host
  *   large_numbers.c    numbers that jq rounds
  *   upcaster.c         reading through all of that
@@ -23,6 +23,8 @@
 #include "libcore/base/error.h"
 #include "libcore/base/pool.h"
 #include "libcore/batch/batch.h"
+
+struct es_jq_native;
 
 #define ES_SCHEMA_REGISTERED "$schema-registered"
 #define ES_SCHEMA_UNREGISTERED "$schema-unregistered"
@@ -124,6 +126,11 @@ int es_schema_run_jq(const struct esdb_schema *def, enum es_program_kind kind, s
                      struct es_buffer *answers, struct esdb_error *err);
 int es_schema_run_command(struct esdb_text name, struct esdb_text lines, uint32_t count, struct es_buffer *answers,
                           struct esdb_error *err);
+
+/* Compiles the check, or the steps for events of the version `from`. The value of that program is the answer for an event that
+ * does not fail. */
+void es_schema_compile_natively(const struct esdb_schema *def, enum es_program_kind kind, uint32_t from,
+                                struct es_jq_native *out);
 
 /* Compiles each program by itself, so that none can depend on the text around it. Errors as for es_jq_open(). */
 int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err);

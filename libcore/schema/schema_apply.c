@@ -1,5 +1,5 @@
-/* schema_apply.c: upcasts and checks events. The events of each schema are sent to its program together, and the
- * answers are put back in their places. */
+/* schema_apply.c: upcasts and checks events. The native evaluator answers for those about which it has no doubt. The other
+ * events of each schema are sent to its program together, and the answers are put back in their places. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,9 +8,11 @@
 #include "format/event.h"
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/each.h"
 #include "libcore/base/event_json.h"
 #include "libcore/base/number.h"
 #include "libcore/batch/batch.h"
+#include "libcore/filter/jq_native.h"
 #include "libcore/filter/libjq/jq_child.h"
 #include "libcore/index/segment_view.h"
 #include "libcore/observe/spans.h"
@@ -153,11 +155,56 @@ static int take_answer(struct job *j, size_t i, const struct esdb_schema *def, s
     return 0;
 }
 
+static bool needs_command(const struct job *j, const struct es_schema *schema) {
+    return j->kind == ES_CHECK && schema->def.check_with.at;
+}
+
+/* The native form of a schema's check, or of its steps from one version on. */
+struct native_program {
+    const struct es_schema *schema;
+    uint32_t from;
+    struct es_jq_native native;
+};
+
+/* Returns the program for a waiting event, which it adds to `programs` if it is new. NULL: no memory. */
+static struct es_jq_native *native_program_for(const struct job *j, size_t i, struct es_buffer *programs) {
+    const struct native_program wanted = {.schema = j->waiting[i],
+                                          .from = j->kind == ES_STEPS ? (uint32_t)version_of(&j->events[i]) : 0};
+    for (ES_EACH(native_program, known, *programs))
+        if (known->schema == wanted.schema && known->from == wanted.from)
+            return &known->native;
+    if (es_buffer_add(programs, &wanted, sizeof wanted) < 0)
+        return NULL;
+    struct native_program *added = (struct native_program *)(void *)(programs->at + programs->len) - 1;
+    es_schema_compile_natively(&wanted.schema->def, j->kind, wanted.from, &added->native);
+    return &added->native;
+}
+
+/* The events that go on waiting need libjq or a command. */
+static int run_natively(struct job *j) {
+    struct es_buffer programs = {0};
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < j->count; i++) {
+        if (!j->waiting[i] || needs_command(j, j->waiting[i]))
+            continue;
+        struct es_jq_native *program = native_program_for(j, i, &programs);
+        const struct esdb_text answer = program ? es_jq_native_value(program, &j->events[i]) : fmt_text(NULL);
+        if (!answer.at)
+            continue;
+        rc = take_answer(j, i, &j->waiting[i]->def, answer);
+        j->waiting[i] = NULL;
+    }
+    for (ES_EACH(native_program, used, programs))
+        es_jq_native_release(&used->native);
+    es_buffer_release(&programs);
+    return rc;
+}
+
 /* Runs a batch of the events that wait for the same schema as event `first`. Starting a command takes long, so it gets
  * all of them. */
 static int run_batch(struct job *j, size_t first) {
     struct es_schema *schema = j->waiting[first];
-    bool command = j->kind == ES_CHECK && schema->def.check_with.at;
+    bool command = needs_command(j, schema);
     uint32_t count = 0;
     size_t end = first;
     int rc = 0;
@@ -185,6 +232,8 @@ static int run_all(struct job *j, enum es_program_kind kind) {
     j->kind = kind;
     for (size_t i = 0; rc == 0 && i < j->count; i++)
         rc = kind == ES_STEPS ? plan_steps(j, i) : plan_check(j, i);
+    if (rc == 0)
+        rc = run_natively(j);
     for (size_t i = 0; rc == 0 && i < j->count; i++)
         if (j->waiting[i])
             rc = run_batch(j, i);

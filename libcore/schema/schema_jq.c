@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "libcore/base/json_writer.h"
+#include "libcore/filter/jq_native.h"
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/schema/schema.h"
 
@@ -92,6 +93,35 @@ int es_schema_compile(const struct esdb_schema *def, struct esdb_error *err) {
     if (rc == 0 && def->check.at && (rc = compile(def, "check", def->check, err)) == 0)
         rc = compile_driver(def, ES_CHECK, err);
     return rc;
+}
+
+/* ---- without libjq: where the drivers would find fault with an event, these programs have no output or fail ---- */
+
+static bool put_native_check(struct es_buffer *b, struct esdb_text check) {
+    es_buffer_printf(b, "[%.*s] | unique == [true] | select(.)", (int)check.len, check.at);
+    return !b->failed;
+}
+
+/* A later step could drop the surplus outputs of an earlier one, so only steps that cannot have several are joined. */
+static bool put_native_steps(struct es_buffer *b, const struct esdb_schema *def, uint32_t from) {
+    es_buffer_printf(b, ".event_id as $__id | .metadata.schema_version = %u", from);
+    for (; from < def->version; from++) {
+        const struct esdb_text step = es_schema_step(def, from);
+        if (!es_jq_is_native_and_single(step))
+            return false;
+        es_buffer_printf(b, " | ((%.*s) | select(.event_id == $__id) | .metadata.schema_version = %u)", (int)step.len,
+                         step.at, from + 1);
+    }
+    return !b->failed;
+}
+
+void es_schema_compile_natively(const struct esdb_schema *def, enum es_program_kind kind, uint32_t from,
+                                struct es_jq_native *out) {
+    struct es_buffer text = {0};
+    *out = (struct es_jq_native){0};
+    if (kind == ES_CHECK ? put_native_check(&text, def->check) : put_native_steps(&text, def, from))
+        es_jq_native_init(out, es_buffer_text(&text), ES_DEFERS_LONG_INTEGERS);
+    es_buffer_release(&text);
 }
 
 /* ---- running ---- */

@@ -277,7 +277,7 @@ same_as() {
     local reduce='[limit(2;.,$event.data.m)]' # only libjq has limit
     local path='/state/s?upcast&reduce=%5Blimit(2%3B.,$event.data.m)%5D' helpers
     printf '{"event_type":"A","data":{"n":%d}}\n' 1 2 | esdb-append -q s
-    esdb-schema register -q A --version 2 --step-jq '1=.data.m = .data.n'
+    esdb-schema register -q A --version 2 --step-jq '1=.data.m = limit(1; .data.n)'
     start_server
     same_as "$path" esdb-fold s --upcast --reduce "$reduce"
     helpers=$(pgrep -x esdb-jq -P "$SERVER")

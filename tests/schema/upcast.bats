@@ -26,6 +26,20 @@ END
     ESDB_LIBEXEC=/nonexistent esdb-schema upcast current | cmp - current
 }
 
+@test "steps and checks of a common form need no libjq, except for an event that fails or has a long integer" {
+    echo '.data.n > 0, .data.b' >check.jq
+    esdb-schema register -q T --version 3 --step-jq '1=.data.b = true' --step-jq '2=.data.n |= tonumber' --check check.jq
+    esdb-schema enforce T
+    export ESDB_LIBEXEC=/nonexistent
+    esdb-append -q s <<<'{"event_type":"T","data":{"n":"2"}}'
+    run -0 esdb-read s --upcast -o data
+    assert_output '{"n":2,"b":true}'
+    for data in '{"n":"0"}' '{"n":"x"}' '{"n":1,"id":9007199254740993}' '{"n":"9007199254740993"}'; do
+        run -2 esdb-append -q s <<<"{\"event_type\":\"T\",\"data\":$data}"
+        assert_output --partial 'need the helper esdb-jq'
+    done
+}
+
 @test "one bad upcast does not lose the batch" {
     cat >1.jq <<'END'
 .data.n as $n | if $n == 1 then error("no") elif $n == 2 then empty elif $n == 3 then ., . elif $n == 4 then .data
