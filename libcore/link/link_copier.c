@@ -27,10 +27,11 @@
 struct es_link_copier {
     esdb_link *link;
     struct es_link_watch *watch;
-    esdb_cursor *cursor;   /* owned */
-    struct es_jq_queue jq; /* each batch ends with an entry without a line, at the position of the cursor after it */
+    esdb_cursor *cursor; /* owned */
+    struct es_link_program
+        jq; /* each batch ends with an entry without a note, at the position of the cursor after it */
     struct es_filter condition; /* --select, only for its doubts, since jq decides */
-    struct es_buffer program, scratch;
+    struct es_buffer scratch;
     struct esdb_error bad; /* code != 0: reading pauses at a report of the cursor, at position `offset` */
     uint64_t erasures;     /* of the watch, when the oldest unsaved event was read */
 
@@ -122,7 +123,8 @@ static bool is_due(const struct es_link_copier *c) {
 
 /* ---- the answers of jq ---- */
 
-/* The note of an event in jq is the texts of its es_link_source, followed by that structure, of which the lengths count. */
+/* The note of an event in the queue is its native answer, if it has one, the texts of its es_link_source, and then that structure,
+ * of which the lengths count. */
 static void put_note(struct es_buffer *b, const struct esdb_event *e) {
     struct es_link_source s = {.position = e->position,
                                .epoch_us = e->epoch_us,
@@ -143,11 +145,11 @@ static void put_note(struct es_buffer *b, const struct esdb_event *e) {
 static struct es_link_source source_of(struct esdb_text note) {
     struct es_link_source s;
     memcpy(&s, note.at + note.len - sizeof s, sizeof s);
-    s.event_id.at = note.at;
-    s.event_type.at = s.event_id.at + s.event_id.len;
-    s.schema_version.at = s.event_type.at + s.event_type.len;
-    s.origin.at = s.schema_version.at + s.schema_version.len;
-    s.large_numbers.at = s.origin.at + s.origin.len;
+    s.large_numbers.at = note.at + note.len - sizeof s - s.large_numbers.len;
+    s.origin.at = s.large_numbers.at - s.origin.len;
+    s.schema_version.at = s.origin.at - s.schema_version.len;
+    s.event_type.at = s.schema_version.at - s.event_type.len;
+    s.event_id.at = s.event_type.at - s.event_id.len;
     return s;
 }
 
@@ -176,14 +178,15 @@ static int settle(struct es_link_copier *c, const struct es_link_source *s, int 
 /* An event is skipped for a crash, or for lack of time or memory, only if it was alone in jq. */
 static int take_reply(struct es_link_copier *c, const struct es_jq_reply *r, struct esdb_error *err) {
     char reason[ES_LINK_REASON_SIZE];
-    if (!r->was_asked) {
+    if (r->note.len == 0) {
         c->next.position = r->position;
         return 0;
     }
     struct es_link_source s = source_of(r->note);
-    struct esdb_text output = r->output;
+    const struct esdb_text native_answer = {r->note.at, (size_t)(s.event_id.at - r->note.at)};
+    struct esdb_text output = r->was_asked ? r->output : native_answer;
     int outcome = ES_LINK_FAILED;
-    if (r->verdict != ES_JQ_FAILED && r->output_count == 0) /* -E found nothing, so the wrapper did not run */
+    if (r->verdict != ES_JQ_FAILED && output.len == 0) /* -E found nothing, so the wrapper did not run */
         outcome = ES_LINK_NOTHING;
     else if (r->verdict != ES_JQ_FAILED)
         outcome = es_link_add_copy(c->frame, c->link, &s, es_take_line(&output), &c->scratch, reason, err);
@@ -196,7 +199,7 @@ static int take_reply(struct es_link_copier *c, const struct es_jq_reply *r, str
 static int receive(struct es_link_copier *c, struct esdb_error *err) {
     struct es_jq_reply r;
     int rc;
-    while ((rc = es_jq_queue_next(&c->jq, &r, err)) == 0) {
+    while ((rc = es_jq_queue_next(&c->jq.queue, &r, err)) == 0) {
         rc = take_reply(c, &r, err);
         if (rc != 0 || r.was_alone)
             return rc;
@@ -272,23 +275,35 @@ static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
     return rc;
 }
 
+/* A native answer waits in the queue too, so that the copies keep their order. */
+static int enqueue(struct es_link_program *p, const struct esdb_event *e, struct esdb_error *err) {
+    struct es_jq_entries *batch = &p->queue.open;
+    const struct esdb_text answer = es_jq_native_value(&p->native, e);
+    if (answer.at) {
+        es_buffer_add_text(&batch->notes, answer);
+        batch->whole_size += es_jq_whole_size(e);
+    } else {
+        es_jq_queue_put_event(&p->queue, e);
+    }
+    put_note(&batch->notes, e);
+    return es_jq_queue_add(&p->queue, e->position, err);
+}
+
 /* Reads a batch and sends it to jq. *more: the cursor may have further events right now. */
 static int send_batch(struct es_link_copier *c, bool *more, struct esdb_error *err) {
-    struct es_jq_queue *q = &c->jq;
+    struct es_jq_queue *q = &c->jq.queue;
     struct esdb_event e;
     int rc = 0;
-    while (rc == 0 && !es_jq_queue_is_full(q) && (rc = next_event(c, &e, err)) == 0) {
-        put_note(&q->open.notes, &e);
-        es_jq_queue_put_event(q, &e);
-        rc = es_jq_queue_add(q, e.position, err);
-    }
+    while (rc == 0 && !es_jq_queue_is_full(q) && (rc = next_event(c, &e, err)) == 0)
+        rc = enqueue(&c->jq, &e, err);
     if (rc < 0) /* also for damage: a link never passes over an event */
         return rc;
     *more = rc == 0 || c->bad.code != 0;
     uint64_t end = c->bad.code != 0 ? c->bad.offset : esdb_cursor_position(c->cursor);
-    if (q->open.asked == 0 && es_jq_queue_is_empty(q))
+    const bool has_events = q->open.entries.len > 0;
+    if (!has_events && es_jq_queue_is_empty(q))
         c->next.position = end;
-    if (q->open.asked == 0)
+    if (!has_events)
         return 0;
     rc = es_jq_queue_add(q, end, err);
     return rc < 0 ? rc : es_jq_queue_send(q, err);
@@ -302,30 +317,29 @@ static int read_again(struct es_link_copier *c, struct esdb_error *err) {
         c->unsaved = 0;
     }
     c->erasures = c->watch->erasures;
-    if (!es_jq_queue_is_empty(&c->jq))
-        es_jq_queue_release(&c->jq);
+    if (!es_jq_queue_is_empty(&c->jq.queue))
+        es_jq_queue_release(&c->jq.queue);
     esdb_cursor_close(c->cursor);
     c->cursor = NULL;
     c->bad.code = 0;
-    int rc = es_link_program_start(c->link, &c->jq, &c->program, err);
-    return rc == 0 ? es_link_open_sources(c->link, &c->next, STEP_EVENTS, &c->cursor, err) : rc;
+    return es_link_open_sources(c->link, &c->next, STEP_EVENTS, &c->cursor, err);
 }
 
 /* Keeps jq busy, and takes one batch from it. */
 static int advance(struct es_link_copier *c, bool *more, struct esdb_error *err) {
     int rc = 0;
-    if (c->bad.code != 0 && es_jq_queue_is_empty(&c->jq))
+    if (c->bad.code != 0 && es_jq_queue_is_empty(&c->jq.queue))
         rc = c->bad.code == ESDB_EINCOMPLETE ? skip_removed(c, err) : skip_bad(c, err);
-    while (rc == 0 && *more && c->bad.code == 0 && es_jq_queue_has_room(&c->jq))
+    while (rc == 0 && *more && c->bad.code == 0 && es_jq_queue_has_room(&c->jq.queue))
         rc = send_batch(c, more, err);
-    return rc == 0 && !es_jq_queue_is_empty(&c->jq) ? receive(c, err) : rc;
+    return rc == 0 && !es_jq_queue_is_empty(&c->jq.queue) ? receive(c, err) : rc;
 }
 
 int es_link_copier_step(struct es_link_copier *c, struct esdb_error *err) {
     uint64_t until = es_monotonic_ms() + STEP_MS;
     bool more = true;
     int rc = c->watch->erasures != c->erasures ? read_again(c, err) : 0;
-    while (rc == 0 && (more || !es_jq_queue_is_empty(&c->jq))) {
+    while (rc == 0 && (more || !es_jq_queue_is_empty(&c->jq.queue))) {
         rc = advance(c, &more, err);
         if (es_monotonic_ms() >= until)
             break;
@@ -368,6 +382,8 @@ int es_link_copier_open(esdb_link *l, struct es_link_watch *watch, uint64_t node
     const struct esdb_query condition = {.flags = ESDB_FOLLOW, .select = esdb_selector_query(l->selector)->select};
     int rc = es_filter_init(&c->condition, &condition, err);
     if (rc == 0)
+        rc = es_link_program_init(&c->jq, l, err);
+    if (rc == 0)
         rc = esdb_batch_open(&c->frame) < 0 ? es_fail(err, -ENOMEM, "%s", l->name) : read_again(c, err);
     if (rc == 0)
         rc = save(c, err);
@@ -389,9 +405,8 @@ int es_link_copier_finish(struct es_link_copier *c, struct esdb_error *err) {
 void es_link_copier_close(struct es_link_copier *c) {
     if (!c)
         return;
-    es_jq_queue_release(&c->jq);
+    es_link_program_release(&c->jq);
     es_filter_release(&c->condition);
-    es_buffer_release(&c->program);
     es_buffer_release(&c->scratch);
     esdb_batch_close(c->frame);
     esdb_cursor_close(c->cursor);

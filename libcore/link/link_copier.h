@@ -1,6 +1,6 @@
 /* link_copier.h: runs one link. History and live events come from the same cursor.
  *
- *   cursor --> batches in jq, several at a time --> frame: copies, skipped events, checkpoint --> esdb_append
+ *   cursor --> batches, evaluated natively or in libjq --> frame: copies, skipped events, checkpoint --> esdb_append
  *
  * After an error a copier can only be closed. A new one continues at the stored checkpoint, which is right even if it
  * is unknown whether the last frame was written. */

@@ -30,8 +30,8 @@ static void wrap(struct es_buffer *b, struct esdb_text program, struct esdb_text
     es_buffer_add_string(b, select.at ? "\n\n) end] catch tostring" : "\n\n)] catch tostring");
 }
 
-static int start_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq_queue *q,
-                         struct es_buffer *text, struct esdb_error *err) {
+static int put_wrapped(struct esdb_text program, struct esdb_text select, uint32_t timeout_ms, struct es_jq_queue *q,
+                       struct es_buffer *text, struct esdb_error *err) {
     struct es_pool memory = {0};
     struct es_search *searches;
     struct esdb_text rest;
@@ -48,7 +48,7 @@ static int start_wrapped(struct esdb_text program, struct esdb_text select, uint
     q->retry = ES_JQ_RETRY_CRASHES;
     q->takes_events = true;
     q->ignores_rounding = true; /* a link restores such numbers, or the event fails */
-    return es_buffer_check(text) ? es_fail(err, -ENOMEM, "jq") : es_jq_queue_start(q, err);
+    return es_buffer_check(text) ? es_fail(err, -ENOMEM, "jq") : 0;
 }
 
 int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err) {
@@ -58,17 +58,45 @@ int es_link_program_check(struct esdb_text program, struct esdb_text select, str
     int rc = es_jq_queue_start(&q, err);
     es_jq_queue_release(&q);
     if (rc == 0)
-        rc = start_wrapped(program, select, 0, &q, &text, err);
+        rc = put_wrapped(program, select, 0, &q, &text, err);
+    if (rc == 0)
+        rc = es_jq_queue_start(&q, err);
     es_jq_queue_release(&q);
     es_buffer_release(&text);
     return rc;
 }
 
-int es_link_program_start(const esdb_link *l, struct es_jq_queue *q, struct es_buffer *text, struct esdb_error *err) {
+/* This has no output if --select gives anything but one true or one false. */
+static void compile_natively(struct esdb_text program, struct esdb_text select, struct es_jq_native *out) {
+    struct es_buffer text = {0};
+    if (select.at)
+        es_buffer_printf(&text,
+                         "[%.*s] as $__answers | if $__answers == [false] then [] "
+                         "elif $__answers != [true] then empty else [%.*s] end",
+                         (int)select.len, select.at, (int)program.len, program.at);
+    else
+        es_buffer_printf(&text, "[%.*s]", (int)program.len, program.at);
+    if (!text.failed)
+        es_jq_native_init(out, es_buffer_text(&text), ES_DEFERS_LONG_INTEGERS);
+    es_buffer_release(&text);
+}
+
+int es_link_program_init(struct es_link_program *p, const esdb_link *l, struct esdb_error *err) {
     const struct esdb_query *query = esdb_selector_query(l->selector);
     uint64_t timeout_ms = (l->record.timeout_ms ? l->record.timeout_ms : 1000) + query->select_timeout_ms;
-    return start_wrapped(l->record.program, query->select, timeout_ms < UINT32_MAX ? (uint32_t)timeout_ms : UINT32_MAX,
-                         q, text, err);
+    int rc = put_wrapped(l->record.program, query->select, timeout_ms < UINT32_MAX ? (uint32_t)timeout_ms : UINT32_MAX,
+                         &p->queue, &p->text, err);
+    if (rc < 0)
+        return rc;
+    if (!p->queue.options.searches.at) /* only the helper can run those */
+        compile_natively(l->record.program, query->select, &p->native);
+    return p->native.program ? 0 : es_jq_queue_start(&p->queue, err);
+}
+
+void es_link_program_release(struct es_link_program *p) {
+    es_jq_native_release(&p->native);
+    es_jq_queue_release(&p->queue);
+    es_buffer_release(&p->text);
 }
 
 /* ---- copies ---- */

@@ -6,6 +6,7 @@
 #ifndef ES_LINK_PROGRAM_H
 #define ES_LINK_PROGRAM_H
 
+#include "libcore/filter/jq_native.h"
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/link/link.h"
 
@@ -14,8 +15,16 @@
 /* Checks that the program compiles, alone and wrapped. Errors as for es_jq_open. */
 int es_link_program_check(struct esdb_text program, struct esdb_text select, struct esdb_error *err);
 
-/* Starts the wrapped program of a link in an empty queue, which borrows `text`. Release both either way. */
-int es_link_program_start(const esdb_link *l, struct es_jq_queue *q, struct es_buffer *text, struct esdb_error *err);
+/* The program of a running link. For an event that does not fail, the value of `native` is the answer of the wrapper. */
+struct es_link_program {
+    struct es_jq_native native;
+    struct es_jq_queue queue; /* for the events that need libjq */
+    struct es_buffer text;    /* of its program */
+};
+
+/* Fills a program that is all zero. Starts libjq unless it has a native form. Release it either way. */
+int es_link_program_init(struct es_link_program *p, const esdb_link *l, struct esdb_error *err);
+void es_link_program_release(struct es_link_program *p);
 
 /* What a copy needs of the event that it is made from. */
 struct es_link_source {

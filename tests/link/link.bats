@@ -18,6 +18,17 @@ reasons() {
 
 @test "the examples of esdb-link(1) run" { run_examples esdb-link.1; }
 
+@test "a program of a common form needs no libjq, and its copies keep their order among those that do" {
+    events 3000 s | esdb-append -q
+    esdb-link create l s --select '.data.n % 3 != 0' --jq '.data.n += 1'
+    ESDB_LIBEXEC=/nonexistent esdb-link run --once
+    events 3000 s 3000 | sed '0~500 s/}}$/,"id":12345678901234567891}}/' | esdb-append -q
+    esdb-link run --once
+    esdb-read --link l -o data >copies
+    esdb-read s --select '.data.n % 3 != 0' --jq '.data.n += 1 | .data' | cmp - copies
+    assert_equal "$(grep -c 12345678901234567891 copies)" 4
+}
+
 # bats test_tags=quick
 @test "a copy keeps its id, names its source, and has what the program gave it" {
     echo '{"event_type":"A","event_id":"one","data":{"n":1},"metadata":{"secret":1}}' | esdb-append -q s
