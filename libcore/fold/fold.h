@@ -66,6 +66,7 @@ struct es_fold_state {
     bool is_taken_over;        /* it began with a snapshot of the former kind, or is saved to release that kind */
     bool lacked_zone;          /* it began with a snapshot that depends on a time zone, but does not say on which */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
+    bool is_in_window;         /* reducing: it counts in `states_size` of the window that is being filled */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;
@@ -99,14 +100,15 @@ struct es_fold_copies {
 /* Events that wait for a reducer. */
 struct es_fold_window {
     struct es_buffer items, json;
-    size_t whole_size; /* of the events before they were pruned */
+    size_t whole_size;  /* of the events before they were pruned */
+    size_t states_size; /* of the large states that they go to */
 };
 
 /* A reducer as long as it does without libjq. */
 struct es_fold_native {
     struct es_jq_native reducer; /* without a program, libjq gets all further events */
     struct es_buffer input;
-    size_t input_size; /* of all states and events that it has read */
+    size_t input_size; /* of the large states that it has read, with their events */
 };
 
 struct esdb_fold {

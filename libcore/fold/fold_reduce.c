@@ -1,15 +1,18 @@
 /* fold_reduce.c: computes states with a jq program. Events are collected in a window; then each state is sent to the
  * helper with its pruned events, as one line (see jq_wire.h), and returned. The helper keeps no state. If the
- * program fails for such a line, its events are sent one by one to find the one that causes the failure.
- * The next window is filled while the helper works, and is sent once the states have come back.
+ * program fails for such a line, its events are sent again in smaller groups, to find the one that causes the failure.
+ * The next window is filled while the helper works, and is sent once the states have come back. Sending a state costs as much
+ * as its size, so a window grows with its states.
  *
- * Starting libjq takes longer than all the rest of a short fold, so the native evaluator gets the first events. At its first doubt,
- * or after NATIVE_INPUT_MAX bytes, libjq continues from the unchanged state and gets all later events. So only libjq reports failures. */
+ * Starting libjq takes longer than all the rest of a short fold, so the native evaluator gets the first events, and all of them if
+ * the states stay small. At its first doubt, or after NATIVE_INPUT_MAX bytes, libjq continues from the unchanged state and gets all
+ * later events. So only libjq reports failures. */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/text/encoding.h"
 #include "libcore/base/json_writer.h"
@@ -20,9 +23,16 @@
 #include "libcore/fold/fold.h"
 #include "libcore/os/tiny_sizes.h"
 
-#define WINDOW_SIZE (1u << 20)
+#define WINDOW_SIZE (1u << 20) /* of whole events, at least */
+#define WINDOW_PER_STATE 4u /* so many times as large as its states, which may still grow by the window that was sent */
+#define WINDOW_MEMORY_MAX (32u << 20)                      /* however large its states are */
+#define LINE_SIZE_MAX (ES_JQ_BATCH_MAX - ES_JQ_BATCH_SIZE) /* a batch that is not full has room for such a line */
+#define RETRIED_ALONE_MAX (4u << 10) /* a state that costs about as much to send as the wait for an answer */
 
-/* The native evaluator reads the whole state again for each event. It reads this much in less time than libjq takes to start. */
+/* The native evaluator reads the whole state again for each event. Up to this size, it is faster than libjq all the same. */
+#define SMALL_STATE_MAX ES_SIZE(256u, ES_TINY_JQ_BATCHES, 16)
+
+/* Of larger states and their events, it reads this much in less time than libjq takes to start. */
 #define NATIVE_INPUT_MAX ES_SIZE(1u << 20, ES_TINY_JQ_BATCHES, 200)
 
 /* ---- numbers ---- */
@@ -141,10 +151,15 @@ void es_fold_reduce_release(esdb_fold *f) {
 
 /* ---- without libjq ---- */
 
+static bool is_large(const struct es_fold_state *s) {
+    return s->json.len > SMALL_STATE_MAX;
+}
+
 /* Returns the program's only output. Absent: libjq must do this event. */
 static struct esdb_text evaluate_natively(esdb_fold *f, const struct es_fold_state *s, struct esdb_text event) {
     struct es_fold_native *n = &f->native;
-    n->input_size += s->json.len + event.len;
+    if (is_large(s))
+        n->input_size += s->json.len + event.len;
     if (n->input_size > NATIVE_INPUT_MAX)
         return fmt_text(NULL);
     es_buffer_clear(&n->input);
@@ -191,7 +206,7 @@ static size_t item_count(const struct es_fold_window *w) {
 }
 
 static void clear_window(struct es_fold_window *w) {
-    w->items.len = w->json.len = w->whole_size = 0;
+    w->items.len = w->json.len = w->whole_size = w->states_size = 0;
 }
 
 void es_fold_reduce_clear(esdb_fold *f) {
@@ -238,10 +253,11 @@ static int take_state(void *context, const struct es_jq_reply *r, struct esdb_er
     struct item *item = items_of(&f->sent) + g.first;
     struct es_fold_state *s = &f->state[item->state];
     if (is_usable(r, state, what)) {
+        item->failed = false;
         es_buffer_clear(&s->json);
         return es_buffer_add_text(&s->json, state) < 0 ? es_fail(err, -ENOMEM, "fold") : 0;
     }
-    if (item->failed)
+    if (item->failed && g.count == 1)
         return es_fold_invalid(f, es_fold_name(f, s), item->version, item->position, what, err);
     for (size_t i = 0; i < g.count; i++)
         item[i].failed = true;
@@ -263,6 +279,16 @@ static int reduce(esdb_fold *f, struct group g, bool all, struct esdb_error *err
     return rc < 0 ? rc : es_jq_queue_run(&f->jq, all, take_state, f, err);
 }
 
+/* Returns the items from `first` on that belong to one state and fit into a line, but no more than `most`. */
+static struct group group_at(const esdb_fold *f, size_t first, size_t most) {
+    const struct item *item = items_of(&f->sent) + first;
+    const size_t left = MIN(most, item_count(&f->sent) - first);
+    size_t count = 1, size = f->state[item->state].json.len + item->len + 2;
+    while (count < left && item[count].state == item->state && size + item[count].len < LINE_SIZE_MAX)
+        size += item[count++].len + 1;
+    return (struct group){first, count};
+}
+
 /* Drops all but the events that must be tried again, and puts them back in their order, so that the first invalid one is found first. */
 static void keep_failed(struct es_fold_window *w) {
     struct item *item = items_of(w);
@@ -275,15 +301,43 @@ static void keep_failed(struct es_fold_window *w) {
         qsort(item, kept, sizeof *item, by_arrival);
 }
 
+/* A large state cannot be sent with each of many events. So its groups double while they succeed, and halve when they fail. */
+static int retry_failed(esdb_fold *f, struct esdb_error *err) {
+    int rc = 0;
+    for (size_t first = 0, most = 1; rc == 0 && first < item_count(&f->sent);) {
+        const struct item *item = items_of(&f->sent) + first;
+        const struct group g = group_at(f, first, most);
+        rc = reduce(f, g, true, err);
+        if (item->failed && g.count > 1) {
+            most = g.count / 2;
+            continue;
+        }
+        first += g.count;
+        most = f->state[item->state].json.len > RETRIED_ALONE_MAX && !item->failed ? 2 * g.count : 1;
+    }
+    return rc;
+}
+
 /* Waits for the states of the window that was sent, and empties it. */
 static int finish_sent(esdb_fold *f, struct esdb_error *err) {
     struct es_fold_window *w = &f->sent;
     int rc = es_jq_queue_run(&f->jq, true, take_state, f, err);
     keep_failed(w);
-    for (size_t i = 0; rc == 0 && i < item_count(w); i++)
-        rc = reduce(f, (struct group){i, 1}, true, err);
+    if (rc == 0)
+        rc = retry_failed(f, err);
     clear_window(w);
     return rc;
+}
+
+/* Sends all items of a state. If they do not fit into one line, they are left to retry_failed(), which waits for each part. */
+static int send_items(esdb_fold *f, struct group all, struct esdb_error *err) {
+    struct item *item = items_of(&f->sent) + all.first;
+    f->state[item->state].is_in_window = false;
+    if (group_at(f, all.first, all.count).count == all.count)
+        return reduce(f, all, false, err);
+    for (size_t i = 0; i < all.count; i++)
+        item[i].failed = true;
+    return 0;
 }
 
 static int send_filled(esdb_fold *f, struct esdb_error *err) {
@@ -299,7 +353,7 @@ static int send_filled(esdb_fold *f, struct esdb_error *err) {
     for (size_t first = 0, end = 0; rc == 0 && first < count; first = end) {
         while (end < count && item[end].state == item[first].state)
             end++;
-        rc = reduce(f, (struct group){first, end - first}, false, err);
+        rc = send_items(f, (struct group){first, end - first}, err);
     }
     return rc == 0 && es_jq_queue_has_room(&f->jq) ? es_jq_queue_send(&f->jq, err) : rc;
 }
@@ -317,6 +371,18 @@ static int refuse_inexact(esdb_fold *f, const struct esdb_event *e, struct esdb_
 static struct esdb_text find_inexact(const struct esdb_event *e, struct esdb_text pruned) {
     bool has_one = (!e->binary && es_fold_inexact(e->data, false).at) || es_fold_inexact(e->metadata, false).at;
     return has_one ? es_fold_inexact(pruned, false) : fmt_text(NULL);
+}
+
+static void count_state(struct es_fold_window *w, struct es_fold_state *s) {
+    if (s->is_in_window || !is_large(s))
+        return;
+    s->is_in_window = true;
+    w->states_size += s->json.len;
+}
+
+static bool is_full(const struct es_fold_window *w) {
+    return w->whole_size >= WINDOW_SIZE &&
+           w->json.len + w->items.len >= MIN(WINDOW_PER_STATE * w->states_size, WINDOW_MEMORY_MAX);
 }
 
 int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e, struct esdb_error *err) {
@@ -341,7 +407,8 @@ int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e,
     if (es_buffer_add(&w->items, &item, sizeof item) < 0)
         return es_fail(err, -ENOMEM, "fold");
     w->whole_size += es_jq_whole_size(e);
-    return w->whole_size >= WINDOW_SIZE ? send_filled(f, err) : 0;
+    count_state(w, &f->state[state]);
+    return is_full(w) ? send_filled(f, err) : 0;
 }
 
 int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err) {

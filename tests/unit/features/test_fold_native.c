@@ -178,20 +178,55 @@ static void libjq_continues_from_the_unchanged_state(void **state) {
     }
 }
 
-static void a_long_fold_goes_on_in_libjq(void **state) {
-    esdb_fold *f = open_fold(". + $event.data.total", NULL, 0);
+/* Folds so many events, whose data is {"n":N}, into one state. */
+static esdb_fold *fold_numbers(const char *program, unsigned flags, unsigned count) {
+    esdb_fold *f = open_fold(program, NULL, flags);
     struct esdb_error err = {0};
-    struct esdb_fold_result result;
-    uint32_t n = es_fold_state_of(f, test_text("s"));
+    uint32_t state = es_fold_state_of(f, test_text("s"));
+    char data[32];
+
+    for (unsigned n = 0; n < count; n++) {
+        snprintf(data, sizeof data, "{\"n\":%u}", n);
+        set_event(0, "T", data);
+        assert_done(es_fold_event(f, state, &events[0].event, &err), &err);
+    }
+    assert_done(es_fold_finish(f, &err), &err);
+    return f;
+}
+
+static void a_small_state_stays_native_and_a_large_one_goes_on_in_libjq(void **state) {
+    esdb_fold *small = fold_numbers(". + $event.data.n", 0, 60000);
+    esdb_fold *large = fold_numbers(".[\"\\($event.data.n % 100)\"] += 1", 0, 6000);
 
     (void)state;
-    set_event(0, "T", "{\"total\":1}");
-    for (int i = 0; i < 60000; i++)
-        assert_done(es_fold_event(f, n, &events[0].event, &err), &err);
-    assert_done(es_fold_finish(f, &err), &err);
-    assert_non_null(f->jq.jq);
-    assert_done(esdb_fold_next(f, &result, &err), &err);
-    assert_true(fmt_text_is(result.state, "60000"));
+    assert_null(small->jq.jq);
+    assert_true(fmt_text_is(es_buffer_text(&small->state[0].json), "1799970000"));
+    assert_non_null(large->jq.jq);
+    assert_true(fmt_text_ends(es_buffer_text(&large->state[0].json), "\"98\":60,\"99\":60}"));
+    esdb_fold_close(small);
+    esdb_fold_close(large);
+}
+
+/* The events fill about 12 windows of the least size. */
+static void a_large_state_is_sent_less_often(void **state) {
+    esdb_fold *f = fold_numbers("if . == null then [\"x\" * 2000000, 1] else .[1] = .[1] + 1 end", 0, 100000);
+
+    (void)state;
+    assert_true(fmt_text_ends(es_buffer_text(&f->state[0].json), "x\",100000]"));
+    assert_in_range(f->jq.asked, 1, 4);
+    esdb_fold_close(f);
+}
+
+static void failing_events_are_found_without_sending_a_large_state_for_each_other_one(void **state) {
+    esdb_fold *f =
+        fold_numbers("if . == null then [\"x\" * 10000, 0] elif $event.data.n | IN(777, 778, 4000) then error(\"no\") "
+                     "else .[1] = .[1] + $event.data.n end",
+                     ESDB_FOLD_SKIP_INVALID, 5000);
+
+    (void)state;
+    assert_true(fmt_text_ends(es_buffer_text(&f->state[0].json), "x\",12491945]"));
+    assert_int_equal(f->skipped.count, 3);
+    assert_in_range(f->jq.asked, 1, 150);
     esdb_fold_close(f);
 }
 
@@ -200,7 +235,9 @@ int main(void) {
         cmocka_unit_test(random_reducers_agree_with_libjq),
         cmocka_unit_test(usual_reducers_start_no_libjq),
         cmocka_unit_test(libjq_continues_from_the_unchanged_state),
-        cmocka_unit_test(a_long_fold_goes_on_in_libjq),
+        cmocka_unit_test(a_small_state_stays_native_and_a_large_one_goes_on_in_libjq),
+        cmocka_unit_test(a_large_state_is_sent_less_often),
+        cmocka_unit_test(failing_events_are_found_without_sending_a_large_state_for_each_other_one),
     };
     struct test_store store;
 
