@@ -24,6 +24,7 @@
 #include "cmd/helpers/jq/reason.h"
 #include "cmd/helpers/jq/searches.h"
 #include "cmd/helpers/jq/time_limit.h"
+#include "cmd/helpers/jq/updates.h"
 #include "cmd/helpers/sandbox.h"
 #include "cmd/helpers/socket.h"
 #include "libcore/filter/libjq/jq_wire.h"
@@ -128,9 +129,10 @@ static jv next_input(jq_state *state, void *unused) {
 /* Compiles the first `len` bytes of the source. Returns NULL if they are no program. */
 static jq_state *compile(size_t len) {
     jq_state *jq = jq_init();
-    char *part = strndup(source, len);
+    const char *prelude = start.mode == ES_JQ_REDUCE ? updates_prelude(source) : "";
+    char *part;
 
-    if (!jq || !part)
+    if (!jq || asprintf(&part, "%s%.*s", prelude, (int)len, source) < 0)
         _exit(ES_JQ_EXIT_MEMORY);
     time_limit_set(COMPILE_MS);
     jq_set_nomem_handler(jq, on_no_memory, NULL); /* jq_next() installs it in place of main's */
