@@ -105,6 +105,7 @@ struct es_delivery *es_in_flight_add(struct es_in_flight *f, const struct esdb_e
 }
 
 void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d) {
+    f->look.reached = NULL;
     if (f->unselected == d)
         f->unselected = NULL;
     if (f->gate[d->part] == d)
@@ -159,6 +160,7 @@ void es_in_flight_sort(struct es_in_flight *f) {
     for (struct es_delivery *d = f->oldest; d; d = d->newer)
         d->sequence = f->sequences++;
     f->first_waiting = f->oldest;
+    f->look.reached = NULL;
 }
 
 /* ---- clients ---- */
@@ -179,15 +181,22 @@ static bool lane_allows(const struct es_lane *lane, const struct es_delivery *d,
     return lane_serves(lane, client) && (lane->redos == 0 || d->position < lane->first_redo);
 }
 
-struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
-                                      uint64_t now_ms) {
+static void begin_look(struct es_in_flight *f, uint64_t client, const struct es_delivery *with) {
     f->looks++;
     f->due_ms = UINT64_MAX;
     while (f->first_waiting && f->first_waiting->client)
         f->first_waiting = f->first_waiting->newer;
-    for (struct es_delivery *d = f->first_waiting; d; d = d->newer) {
+    f->look = (struct es_worker_look){client, with, f->first_waiting};
+}
+
+struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
+                                      uint64_t now_ms) {
+    if (!f->look.reached || f->look.client != client || f->look.with != with || now_ms >= f->due_ms)
+        begin_look(f, client, with);
+    for (struct es_delivery *d = f->look.reached; d; d = d->newer) {
         struct es_lane *lane = &f->lane[d->lane];
 
+        f->look.reached = d;
         if (d->client || d == f->unselected || (f->lanes && lane->blocked == f->looks))
             continue;
         if (d->not_before_ms <= now_ms && fits(d, with) && !is_behind_gate(f, d) &&
@@ -243,6 +252,7 @@ void es_in_flight_return(struct es_in_flight *f, struct es_delivery *d, uint64_t
     f->lane[d->lane].redos -= d->redo;
     d->redo = false;
     d->not_before_ms = not_before_ms;
+    f->look.reached = NULL;
     if (not_before_ms < f->due_ms)
         f->due_ms = not_before_ms;
     if (!f->first_waiting || d->sequence < f->first_waiting->sequence)

@@ -50,6 +50,11 @@ struct es_in_flight {
     uint64_t due_ms;   /* when the first delayed event is due; UINT64_MAX: none */
     uint64_t lease_ms; /* no lease expires before this */
     uint64_t looks;
+    struct es_worker_look {
+        uint64_t client;
+        const struct es_delivery *with;
+        struct es_delivery *reached; /* it has passed over all earlier ones; NULL: the next look begins anew */
+    } look;
     struct es_lane *lane;                             /* owned */
     uint32_t lanes;                                   /* 1: all events in order; 0: in any order */
     uint32_t parts;                                   /* see es_in_flight_close_gates() */
@@ -73,7 +78,8 @@ void es_in_flight_remove(struct es_in_flight *f, struct es_delivery *d);
 /* Puts all events in the order of their positions. */
 void es_in_flight_sort(struct es_in_flight *f);
 
-/* The first event that this client can get now, or NULL. with: the first event of the batch it is for, or NULL. */
+/* The first event that this client can get now, or NULL. with: the first event of the batch it is for, or NULL.
+ * Only time, a removal, a return or sorting can free an event that was passed over. Until then, the same look goes on where it ended. */
 struct es_delivery *es_in_flight_next(struct es_in_flight *f, uint64_t client, const struct es_delivery *with,
                                       uint64_t now_ms);
 /* After es_in_flight_next() has found none: returns whether the client could get a further event of this lane. */
