@@ -564,7 +564,7 @@ static int read_from_backlog(struct esdb_consumer *t, uint32_t lane, struct es_d
     int rc = es_in_flight_reserve(&t->flight);
 
     if (rc == 0)
-        rc = es_reread(&t->again, &t->c, first.position, e);
+        rc = es_reread_version(&t->again, &t->c, first.stream_id, first.version, first.position, e);
     if (rc == 0) {
         *fresh = es_in_flight_add(&t->flight, e, false);
         t->flight.is_unordered = true;
@@ -704,7 +704,7 @@ int es_pull_take(struct esdb_consumer *t, uint64_t client, uint64_t lease_ms, co
             rc = pass_held(t, d);
             continue;
         }
-        rc = d == fresh ? 0 : es_reread(&t->again, &t->c, d->position, e);
+        rc = d == fresh ? 0 : es_reread_version(&t->again, &t->c, d->stream_id, d->version, d->position, e);
         if (rc == ESDB_END) {
             rc = pass_missing(t, d);
             continue;

@@ -73,7 +73,33 @@ int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, s
     return 0;
 }
 
+/* Returns false at any doubt, also if the event is no longer visible. */
+static bool read_from_stream(struct es_rereader *r, struct es_consumer *c, struct esdb_text stream, uint64_t version,
+                             uint64_t position, struct esdb_event *e) {
+    struct esdb_query q;
+
+    es_cursor_query_again(c->cursor, &q);
+    q.flags = (q.flags & ~(unsigned)ESDB_ALL) | ESDB_LITERAL;
+    q.streams = &stream;
+    q.stream_count = 1;
+    q.from_version = q.to_version = version;
+    if (q.flags & ESDB_WITH_ERASURES) /* versions then do not narrow the search */
+        q.from_position = q.to_position = position;
+    return esdb_cursor_resume(c->db, &q, NULL, 0, &r->of_stream, NULL) == 0 &&
+           esdb_cursor_next(r->of_stream, e, NULL) == 0 && e->position == position;
+}
+
+int es_reread_version(struct es_rereader *r, struct es_consumer *c, struct esdb_text stream, uint64_t version,
+                      uint64_t position, struct esdb_event *e) {
+    esdb_cursor_close(r->of_stream);
+    r->of_stream = NULL;
+    if (r->cursor && position <= r->asked && read_from_stream(r, c, stream, version, position, e))
+        return 0;
+    return es_reread(r, c, position, e);
+}
+
 void es_rereader_release(struct es_rereader *r) {
+    esdb_cursor_close(r->of_stream);
     esdb_cursor_close(r->cursor);
     *r = (struct es_rereader){0};
 }

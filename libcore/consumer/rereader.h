@@ -1,7 +1,8 @@
 /* rereader.h: reads events again that have waited, so that only what is still visible is delivered.
  *
  * A new cursor checks the whole frame of its first event. Events that follow each other closely therefore share one, as long as it
- * shows the log as it is now. */
+ * shows the log as it is now. Workers take events out of order, so one that this cursor has passed is read through the index of its
+ * stream, which checks only that event. */
 #ifndef ES_CONSUMER_REREADER_H
 #define ES_CONSUMER_REREADER_H
 
@@ -10,6 +11,7 @@
 /* All zero: new. */
 struct es_rereader {
     esdb_cursor *cursor;     /* owned; may be NULL */
+    esdb_cursor *of_stream;  /* owned; has the last event that `cursor` had passed; may be NULL */
     uint64_t end, opened_ms; /* of the log, and the time, when it was opened */
     uint64_t asked, limit;   /* it can give the events after the first position and before the second */
     struct esdb_event found; /* the first at or after `asked`; position `limit`: there is none */
@@ -17,6 +19,11 @@ struct es_rereader {
 
 /* As es_consumer_read_again(). *e is valid until the next call. */
 int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, struct esdb_event *e);
+
+/* The same for an event whose stream and version are known. */
+int es_reread_version(struct es_rereader *r, struct es_consumer *c, struct esdb_text stream, uint64_t version,
+                      uint64_t position, struct esdb_event *e);
+
 void es_rereader_release(struct es_rereader *r);
 
 /* Before waiting: closes an old cursor, which would keep its segment open after compaction. Its last event becomes invalid. */
