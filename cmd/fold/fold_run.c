@@ -22,6 +22,7 @@
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
 #include "libcore/fold/fold_archives.h"
+#include "libcore/fold/fold_save.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/ops/reader_checks.h"
 
@@ -191,8 +192,10 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         }
         folded += result.events + (result.snapshot_version >= 0);
         print_result(r, &result);
-        if (r->save_every > 0 && (rc = esdb_fold_save(fold, db, r->save_every, &err)) < 0)
-            break;
+    }
+    if (r->save_every > 0 && (rc >= 0 || rc == ESDB_EINCOMPLETE)) {
+        err = (struct esdb_error){0};
+        rc = es_fold_save_all(fold, db, r->save_every, &err);
     }
     report_expired(r, &expired);
     offer_former_kinds(r, fold);

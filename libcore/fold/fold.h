@@ -1,7 +1,8 @@
 /* fold.h: folds events into states. The public functions are in esdb.h.
  *
  *   fold.c         the handle, the states, events one by one
- *   fold_read.c    where events come from, where snapshots go
+ *   fold_read.c    where events come from
+ *   fold_save.h    saving states as snapshots
  *   fold_snapshot.c   the snapshot with which a state begins
  *   keep_state.h   a changed fold takes over a saved state
  *   fold_signature.c  how a state was made, and which snapshots fit
@@ -208,6 +209,11 @@ int es_fold_invalid(esdb_fold *f, struct esdb_text stream, uint64_t version, uin
 /* Writes the state as the functions of json_writer.h do. */
 void es_fold_put(struct es_buffer *b, const char *key, const esdb_fold *f, const struct es_fold_state *s,
                  bool keep_tags);
+
+/* ---- fold_read.c ---- */
+
+/* Returns ESDB_EUSAGE, and says what a query needs for an action such as "saving" a snapshot. */
+int es_fold_refuse_snapshots(const char *action, struct esdb_error *err);
 
 /* ---- fold_snapshot.c ---- */
 

@@ -224,7 +224,7 @@ static int count_erased_after(esdb_fold *f, esdb *db, struct es_stream_filter *f
     return rc;
 }
 
-static int refuse_snapshots(const char *action, struct esdb_error *err) {
+int es_fold_refuse_snapshots(const char *action, struct esdb_error *err) {
     return es_fail(err, ESDB_EUSAGE,
                    "%s a snapshot requires all events of a stream: one stream, or each "
                    "stream of a pattern, without filters",
@@ -249,7 +249,7 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     f->one = !per_stream;
     f->savable = resumable;
     if (!resumable && (f->flags & ESDB_FOLD_WILL_SAVE || f->former_kind.at))
-        return refuse_snapshots(f->flags & ESDB_FOLD_WILL_SAVE ? "saving" : "continuing from", err);
+        return es_fold_refuse_snapshots(f->flags & ESDB_FOLD_WILL_SAVE ? "saving" : "continuing from", err);
     if (resumable && q->flags & ESDB_UPCAST)
         rc = esdb_schemas_open(db, now.as_of, &f->schemas, err); /* the same as the cursor's */
     if (rc < 0)
@@ -318,34 +318,5 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
         rc = read_all(f, db, &whole, &filter, names, count, err);
     free(names);
     es_stream_filter_release(&filter);
-    return rc;
-}
-
-/* ---- saving ---- */
-
-int esdb_fold_save(esdb_fold *f, esdb *db, uint64_t every, struct esdb_error *err) {
-    struct es_buffer text = {0}, metadata = {0};
-    if (!f->savable || f->next == 0)
-        return refuse_snapshots("saving", err);
-    if ((f->init.at || f->schemas) && !(f->flags & ESDB_FOLD_WILL_SAVE))
-        return es_fail(err, ESDB_EUSAGE, "saving with an initial state or upcasting requires ESDB_FOLD_WILL_SAVE");
-    struct es_fold_state *s = &f->state[f->order[f->next - 1]];
-    int rc = es_fold_release_former(f, db, s, err);
-    if (rc != 0)
-        return rc;
-    /* The first snapshot of a kind tells retention that this fold needs the stream, however quiet that is. */
-    const bool is_urgent = s->snapshot_version < 0 || s->is_taken_over || s->was_replaced;
-    if (s->missing || s->has_gap || s->version < 0 || (s->events < every && !is_urgent) || es_fold_is_refused())
-        return ESDB_END;
-    rc = es_fold_describe(f, s, &metadata);
-    es_fold_put(&text, NULL, f, s, true);
-    struct esdb_new_snapshot snapshot = {.version = (uint64_t)s->version,
-                                         .state = es_buffer_text(&text),
-                                         .json = true,
-                                         .metadata = es_buffer_text(&metadata)};
-    rc = rc < 0 || text.failed ? es_fail(err, -ENOMEM, "fold")
-                               : es_snapshot_save(db, es_fold_name(f, s), &snapshot, f->end, f->begun, NULL, err);
-    es_buffer_release(&text);
-    es_buffer_release(&metadata);
     return rc;
 }

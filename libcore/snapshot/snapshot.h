@@ -60,6 +60,11 @@ int es_snapshot_find_aggregate(esdb *db, struct esdb_text stream, uint64_t min_v
 int es_snapshot_save(esdb *db, struct esdb_text stream, const struct esdb_new_snapshot *s, uint64_t as_of_end,
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err);
 
+/* The same, but only adds the snapshot to a batch that has none of this stream. Appending that is a conflict if the stream's
+ * snapshots, deletions or erasures have changed since. After an error, the batch may have more expectations, but no more events. */
+int es_snapshot_add(esdb *db, esdb_batch *b, struct esdb_text stream, const struct esdb_new_snapshot *s,
+                    uint64_t as_of_end, uint64_t read_end, struct esdb_error *err);
+
 /* esdb_snapshot_delete() without its warnings. */
 int es_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, uint64_t last, size_t *count,
                        struct esdb_error *err);

@@ -40,15 +40,12 @@ static struct removals removals_of(struct esdb_text stream, const struct es_stre
                              end};
 }
 
-/* Appends the event. Returns ESDB_ECONFLICT, without setting *err, after a concurrent change or if `removals` is outdated
- * (NULL: not checked). */
-static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
-                       int64_t stream_version, const struct removals *removals, struct esdb_receipt *out,
-                       struct esdb_error *err) {
+/* Adds the event, and expects that nothing has changed concurrently and that `removals` is not outdated (NULL: not checked). */
+static int add_event(esdb *db, esdb_batch *b, struct esdb_text stream, const struct fmt_snapshot *s,
+                     struct esdb_text data, int64_t stream_version, const struct removals *removals,
+                     struct esdb_error *err) {
     char name[FMT_NAME_ROOM], meta[FMT_NAME_ROOM];
-    struct esdb_error why = {0};
     struct es_buffer metadata = {0};
-    esdb_batch *b = NULL;
     struct esdb_new_event e = {.stream_id = fmt_name_join(name, FMT_SNAPSHOT_PREFIX, stream),
                                .event_type = fmt_text(s->deletes ? FMT_SNAPSHOT_DELETED : FMT_SNAPSHOT_SAVED),
                                .data = data,
@@ -56,20 +53,29 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
                                .system = true};
     if (e.binary)
         e.data_content_type = fmt_text(s->zstd ? "application/zstd" : "application/octet-stream");
-    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len + s->sources.len) < 0 ||
-        esdb_batch_open(&b) < 0) {
-        es_buffer_release(&metadata);
+    if (es_buffer_reserve(&metadata, FMT_SNAPSHOT_ROOM + s->metadata.len + s->sources.len) < 0)
         return es_fail(err, -ENOMEM, "%s", db->path);
-    }
     e.metadata = (struct esdb_text){metadata.chars, fmt_snapshot_encode(s, metadata.chars)};
-    int rc = esdb_batch_expect(b, e.stream_id, stream_version, &why);
+    int rc = esdb_batch_expect(b, e.stream_id, stream_version, err);
     if (rc == 0 && removals)
-        rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, &why);
+        rc = esdb_batch_expect(b, fmt_name_join(meta, FMT_META_PREFIX, stream), removals->meta_version, err);
     if (rc == 0 && removals && fmt_is_link_stream(stream))
-        rc = es_copies_expect_no_erasure(b, db, removals->end, &why);
+        rc = es_copies_expect_no_erasure(b, db, removals->end, err);
     if (rc == 0)
-        rc = esdb_batch_add(b, &e, &why);
+        rc = esdb_batch_add(b, &e, err);
     es_buffer_release(&metadata);
+    return rc;
+}
+
+/* Appends the event by itself. Returns ESDB_ECONFLICT, without setting *err, if one of those expectations fails. */
+static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snapshot *s, struct esdb_text data,
+                       int64_t stream_version, const struct removals *removals, struct esdb_receipt *out,
+                       struct esdb_error *err) {
+    struct esdb_error why = {0};
+    esdb_batch *b;
+    if (esdb_batch_open(&b) < 0)
+        return es_fail(err, -ENOMEM, "%s", db->path);
+    int rc = add_event(db, b, stream, s, data, stream_version, removals, &why);
     if (rc == 0)
         rc = esdb_append(db, b, s->deletes ? ESDB_USE_RESERVE : 0, out, &why);
     esdb_batch_close(b);
@@ -77,6 +83,11 @@ static int write_event(esdb *db, struct esdb_text stream, const struct fmt_snaps
 }
 
 /* ---- saving ---- */
+
+struct saving {
+    uint64_t as_of_end, read_end; /* see es_snapshot_save() */
+    esdb_batch *batch;            /* NULL: the snapshot is appended at once */
+};
 
 /* Checks that the stream has reached the version. Visible events are never rolled back, so this stays true. */
 static int check_version(esdb *db, struct esdb_text stream, uint64_t wanted, struct removals *now,
@@ -140,7 +151,7 @@ static int out_of_time(struct esdb_text stream, uint64_t deadline, struct esdb_e
 }
 
 static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const struct removals *then,
-                struct esdb_text data, struct esdb_receipt *out, struct esdb_error *err) {
+                struct esdb_text data, esdb_batch *batch, struct esdb_receipt *out, struct esdb_error *err) {
     uint64_t deadline = es_monotonic_ms() + (uint64_t)db->lock_timeout_ms;
     int rc;
     do {
@@ -160,6 +171,8 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
         s->checked = fmt_is_link_stream(stream) ? now.end : 0;
         s->has_latest = true;
         s->latest = w.has_latest && w.latest > s->version ? w.latest : s->version;
+        if (batch)
+            return add_event(db, batch, stream, s, data, w.stream_version, &now, err);
         rc = write_event(db, stream, s, data, w.stream_version, &now, out, err);
     } while (rc == ESDB_ECONFLICT && (rc = out_of_time(stream, deadline, err)) == 0);
     return rc;
@@ -203,8 +216,8 @@ int esdb_snapshot_save_of(esdb *db, struct esdb_text stream_id, const struct esd
     return es_snapshot_save(db, stream_id, s, end_position, end_position, out, err);
 }
 
-static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
-                           uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, struct saving how,
+                           struct esdb_receipt *out, struct esdb_error *err) {
     struct es_stream_tombstones tombstones, shown;
     struct es_buffer compressed = {0}, sources = {0};
     uint64_t end = 0;
@@ -214,12 +227,12 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     if (rc == 0)
         rc = esdb_end_position(db, &end, err);
     if (rc == 0)
-        rc = es_tombstones_of(db, stream_id, as_of_end, &shown, err);
+        rc = es_tombstones_of(db, stream_id, how.as_of_end, &shown, err);
     if (rc == 0)
-        rc = es_tombstones_of(db, stream_id, read_end, &tombstones, err);
+        rc = es_tombstones_of(db, stream_id, how.read_end, &tombstones, err);
     if (rc < 0)
         return rc;
-    struct removals then = removals_of(stream_id, &tombstones, read_end < end ? read_end : end);
+    struct removals then = removals_of(stream_id, &tombstones, how.read_end < end ? how.read_end : end);
     then.deleted_before = es_stream_begin(stream_id, &shown);
     if (compress(s->state, &compressed) < 0)
         rc = es_fail(err, -ENOMEM, "%s", db->path);
@@ -236,7 +249,7 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
     if (rc == 0 && data.len + s->metadata.len + f.sources.len + 2 * FMT_EVENT_HEADER_SIZE + 1024 > FMT_EVENT_SIZE_MAX)
         rc = too_large(stream_id, s->state.len, data.len, err);
     if (rc == 0)
-        rc = save(db, stream_id, &f, &then, data, &r, err);
+        rc = save(db, stream_id, &f, &then, data, how.batch, &r, err);
     es_buffer_release(&compressed);
     es_buffer_release(&sources);
     r.streams = NULL;
@@ -247,8 +260,8 @@ static int encode_and_save(esdb *db, struct esdb_text stream_id, const struct es
 }
 
 /* Validates the JSON first: the state may be compressed, and its size is recorded. */
-static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, uint64_t as_of_end,
-                          uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
+static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s, struct saving how,
+                          struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_new_snapshot valid = *s;
     struct es_event_room room = {0};
     struct es_buffer metadata = {0};
@@ -262,7 +275,7 @@ static int check_and_save(esdb *db, struct esdb_text stream_id, const struct esd
     if (rc == 0)
         rc = es_snapshot_add_schemas(db, stream_id, &valid, &metadata, err);
     if (rc == 0)
-        rc = encode_and_save(db, stream_id, &valid, as_of_end, read_end, out, err);
+        rc = encode_and_save(db, stream_id, &valid, how, out, err);
     es_buffer_release(&metadata);
     es_event_room_release(&room);
     return rc;
@@ -272,8 +285,13 @@ int es_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new
                      uint64_t read_end, struct esdb_receipt *out, struct esdb_error *err) {
     struct esdb_span span = {.op = "snapshot_save", .store = db->path, .stream = stream_id};
     esdb_span_start(&span);
-    int rc = check_and_save(db, stream_id, s, as_of_end, read_end, out, err);
+    int rc = check_and_save(db, stream_id, s, (struct saving){as_of_end, read_end, NULL}, out, err);
     return esdb_span_end(&span, rc, ESDB_FIELDS(ES_COUNT("bytes", s->state.len)));
+}
+
+int es_snapshot_add(esdb *db, esdb_batch *b, struct esdb_text stream, const struct esdb_new_snapshot *s,
+                    uint64_t as_of_end, uint64_t read_end, struct esdb_error *err) {
+    return check_and_save(db, stream, s, (struct saving){as_of_end, read_end, b}, NULL, err);
 }
 
 /* ---- deleting ---- */
