@@ -96,7 +96,10 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     s->query = make_query(c, c->options.flags, until.position);
     const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
     s->since_position = after ? after->position : 0;
-    return esdb_cursor_resume(c->db, &s->query, after, c->options.ignore, &s->cursor, err);
+    struct esdb_query q = s->query;
+    if (q.from_position == q.to_position) /* then the library need not check the other events of the frame */
+        q.limit = 1;
+    return esdb_cursor_resume(c->db, &q, after, c->options.ignore, &s->cursor, err);
 }
 
 /* Returns whether the rows show that nothing is missing. */

@@ -156,3 +156,26 @@ END
     assert_output 5
     assert_equal "$(grep -c 'dated in the future.*\[clock\]' <<<"$stderr")" 1
 }
+
+@test "a join on position finds what a scan does, without reading the frame of each event" {
+    local i options join
+    new_store large --segment-size 256K
+    for i in 1 2 3 4 5 6; do events 600 "c$i" | esdb-append -q; done
+    esdb-stream delete c1
+    events 2 c1 | esdb-append -q
+    esdb-stream delete --hard --confirm c2 c2
+    esdb-scavenge -q --erase "$(esdb-read c3 --first | jq -r .event_id)"
+    esdb-stream delete c5
+    esdb-stream truncate --before 100 c6
+    for options in '' system; do
+        options="'large', '', '', '$options no-warn=removed-events ignore-removals'"
+        join="WITH RECURSIVE n(p) AS (VALUES (0) UNION ALL SELECT p + 1 FROM n WHERE p < 3700)
+            SELECT e.* FROM n CROSS JOIN esdb_events($options) e ON e.position = p"
+        sql "SELECT * FROM esdb_events($options)" >scanned
+        sql "$join" | cmp - scanned
+        assert [ "$(lines_of scanned)" -gt 1700 ]
+    done
+    strace -f -qq -o reads -e trace=pread64 "$REPO/tests/sql/with-extension" "${SQLITE3:-sqlite3}" -batch -init /dev/null :memory: \
+        '.load esdb' "$join" >/dev/null
+    assert [ "$(awk '{ bytes += $NF } END { printf "%.0f", bytes / 3700 }' reads)" -le 16384 ]
+}
