@@ -156,8 +156,8 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
         cmd_usage_error("%s: missing KEY", name);
     if (r->action > READ && cmd_selection_given(0))
         cmd_usage_error("%s takes KEYs and cannot be used with filters", name);
-    if (r->action != READ && (cmd_has("grep") || cmd_has("log-time")))
-        cmd_usage_error("--grep and --log-time can only be used with read, not with %s", name);
+    if (r->action != READ && (cmd_has("grep") || cmd_has("exclude") || cmd_has("log-time")))
+        cmd_usage_error("--grep, --exclude and --log-time can only be used with read, not with %s", name);
     if (r->action == LIST)
         refuse_filters("list selects only by stream, unlike read");
     if (r->count_only && cmd_output_given())

@@ -41,6 +41,7 @@ static const struct cmd_tool tool = {
                 "esdb-read 'orders-*' --top 3 --top-by data.total\n"
                 "# How many lines match a regular expression\n"
                 "esdb-read web -c -E --grep 'timeout|refused'\n"
+                "esdb-read web --grep ERROR --exclude /health\n"
                 "# Every stream that begins with orders-, one type\n"
                 "esdb-read 'orders-*' --type OrderPlaced\n"
                 "# The orders of one shop together with all closings\n"

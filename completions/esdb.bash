@@ -37,7 +37,8 @@ _esdb_value() {
     --encoding) echo 'utf-8 utf-16le utf-16be windows-1250 windows-1251 windows-1252 iso-8859-1 cp932 gb18030 big5 euc-kr' ;;
     --on-error) echo 'stop skip' ;;
     --expect) [ "$argument" = VERSION ] && echo 'any no-stream exists' ;;
-    --files | --exclude | --reimport | --mark-read) echo '<files>' ;;
+    --exclude) [ "$tool" = esdb-append ] && echo '<files>' ;;
+    --files | --reimport | --mark-read) echo '<files>' ;;
     --archive | --with-archive | --backup | --from-backup) echo '<directories>' ;;
     --by) echo 'event correlation' ;;
     --kind) echo 'scan stream write-sync lock-write-sync' ;;

@@ -32,7 +32,9 @@ function __esdb_value -a tool option argument
             echo stop skip
         case --expect
             test $argument = VERSION; and echo any no-stream exists
-        case --files --exclude --reimport --mark-read
+        case --exclude
+            test $tool = append; and echo '<files>'
+        case --files --reimport --mark-read
             echo '<files>'
         case --archive --with-archive --backup --from-backup
             echo '<directories>'

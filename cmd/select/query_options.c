@@ -187,11 +187,11 @@ struct es_log_time *cmd_log_time(void) {
 }
 
 /* An invalid regular expression fails only when it meets an event, and by then a subscription would have saved it. */
-static void check_grep_pattern(const char *pattern) {
+static void check_grep_pattern(const char *option, const char *pattern) {
     struct esdb_error err = {0};
 
     if (es_grep_check_pattern(fmt_text(pattern), chosen.ignores_case, &err) < 0)
-        cmd_usage_error("--grep '%s': %s; for plain text, leave out -E", pattern, err.text);
+        cmd_usage_error("--%s '%s': %s; for plain text, leave out -E", option, pattern, err.text);
 }
 
 /* These forms are valid in jq too, but there they stand for plain text. */
@@ -208,6 +208,13 @@ static void hint_at_syntax_of_grep(const char *pattern) {
         es_hint("unlike in grep, {,N} is plain text; for at most N repetitions, write {0,N}");
 }
 
+static void check_grep_patterns(const char *option) {
+    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first(option) : NULL; g; g = cmd_next(g)) {
+        check_grep_pattern(option, g->value);
+        hint_at_syntax_of_grep(g->value);
+    }
+}
+
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -218,10 +225,8 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     }
     check_options();
     cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
-    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first("grep") : NULL; g; g = cmd_next(g)) {
-        check_grep_pattern(g->value);
-        hint_at_syntax_of_grep(g->value);
-    }
+    check_grep_patterns("grep");
+    check_grep_patterns("exclude");
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_end("until");
@@ -240,8 +245,8 @@ bool cmd_selection_given(int count) {
     const struct esdb_query *q = &chosen.q;
 
     return count > 0 || chosen.link || chosen.sets.len > 0 || esdb_query_has_filter(q) || q->flags != 0 ||
-           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.ignores_case || chosen.greps_for_patterns ||
-           chosen.parse_json.len > 0;
+           q->select_timeout_ms > 0 || chosen.greps.len > 0 || chosen.excludes.len > 0 || chosen.ignores_case ||
+           chosen.greps_for_patterns || chosen.parse_json.len > 0;
 }
 
 bool cmd_range_given(void) {

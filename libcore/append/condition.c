@@ -141,7 +141,7 @@ static int compile(const struct condition *c, struct es_watched *out, struct esd
     struct es_union u;
     rc = es_union_parse(&pool, q->match, &u, err);
     if (rc == 0 && (q->flags != widen(q).flags || q->id_count || q->where_count || u.pattern.at || u.grep.at ||
-                    u.log_time.at || u.parse.at || q->select.at))
+                    u.exclude.at || u.log_time.at || u.parse.at || q->select.at))
         rc = invalid("a selector can only have streams, types and tags", err);
     if (rc == 0)
         rc = es_watched_init(out, q, err);

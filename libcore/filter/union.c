@@ -10,10 +10,11 @@
 
 #define KEY "$or"
 #define GREP_KEY "$grep"
+#define EXCLUDE_KEY "$exclude"
 #define LOG_TIME_KEY "$log_time"
 #define PARSE_KEY "$parse"
 
-static const char *const own_keys[] = {KEY, GREP_KEY, LOG_TIME_KEY, PARSE_KEY};
+static const char *const own_keys[] = {KEY, GREP_KEY, EXCLUDE_KEY, LOG_TIME_KEY, PARSE_KEY};
 enum { OWN_KEYS = sizeof own_keys / sizeof *own_keys };
 
 /* Returns the index in own_keys, or OWN_KEYS for a key of the pattern. */
@@ -146,6 +147,7 @@ int es_union_parse(struct es_pool *pool, struct esdb_text match, struct es_union
         return 0;
     }
     out->grep = fmt_json_get(object, GREP_KEY);
+    out->exclude = fmt_json_get(object, EXCLUDE_KEY);
     out->log_time = fmt_json_get(object, LOG_TIME_KEY);
     out->parse = fmt_json_get(object, PARSE_KEY);
     if (fmt_json_count(object) > own_count)
@@ -229,7 +231,7 @@ static bool put_sets(struct es_buffer *b, const struct es_union *u) {
 int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_text *match, struct esdb_error *err) {
     struct es_buffer b = {0};
     struct esdb_text pattern = FMT_TEXT("{}");
-    if (u->count == 0 && !u->grep.at && !u->log_time.at && !u->parse.at) {
+    if (u->count == 0 && !u->grep.at && !u->exclude.at && !u->log_time.at && !u->parse.at) {
         *match = u->pattern;
         return 0;
     }
@@ -240,6 +242,8 @@ int es_union_write(struct es_pool *pool, const struct es_union *u, struct esdb_t
     bool is_utf8 = u->count == 0 || put_sets(&b, u);
     if (u->grep.at)
         es_put_json(&b, GREP_KEY, u->grep);
+    if (u->exclude.at)
+        es_put_json(&b, EXCLUDE_KEY, u->exclude);
     if (u->log_time.at)
         es_put_json(&b, LOG_TIME_KEY, u->log_time);
     if (u->parse.at)

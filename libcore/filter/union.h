@@ -2,8 +2,8 @@
  *
  *     {"$or":[{"types":["A","B"],"tags":["x","y"]},{"tags":["z"]}],"data":{"n":1}}
  *
- * The sets are the query items of https://dcb.events/specification. The members "$grep" (grep.h), "$log_time"
- * (log_time.h) and "$parse" (parse.h) stand for options, too. The other members are the pattern (match.c).
+ * The sets are the query items of https://dcb.events/specification. The members "$grep" and "$exclude" (grep.h),
+ * "$log_time" (log_time.h) and "$parse" (parse.h) stand for options, too. The other members are the pattern (match.c).
  * A version that does not know one of these members refuses the filter, but still finds the streams of a selector that has one. */
 #ifndef ES_FILTER_UNION_H
 #define ES_FILTER_UNION_H
@@ -19,9 +19,9 @@ struct es_event_set {
 
 struct es_union {
     struct es_event_set *sets;
-    size_t count;                           /* 0: there is no "$or" */
-    struct esdb_text pattern;               /* not yet checked; at == NULL: none */
-    struct esdb_text grep, log_time, parse; /* the values of those members, likewise */
+    size_t count;                                    /* 0: there is no "$or" */
+    struct esdb_text pattern;                        /* not yet checked; at == NULL: none */
+    struct esdb_text grep, exclude, log_time, parse; /* the values of those members, likewise */
 };
 
 /* Takes a `match` apart, which may be absent. *out borrows from it and from the pool. ESDB_EUSAGE: "$or" is invalid. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "libcore/base/buffer.h"
+#include "libcore/filter/grep.h"
 #include "libcore/filter/union.h"
 #include "libcore/link/link.h"
 #include "libcore/query/one_event.h"
@@ -69,6 +70,10 @@ static int join_matches(esdb_link *l, struct esdb_query *q, const struct esdb_qu
     struct es_union both = a.count > 0 ? a : b;
     both.pattern = a.pattern.at ? a.pattern : b.pattern;
     both.grep = a.grep.at ? a.grep : b.grep;
+    both.exclude = a.exclude.at ? a.exclude : b.exclude;
+    if (a.exclude.at && b.exclude.at && (rc = es_grep_join(&l->match, a.exclude, b.exclude, &both.exclude)) != 0)
+        return rc < 0 ? es_fail(err, rc, "%s", l->name)
+                      : refuse_second(l, "--exclude, which treats case differently", err);
     both.log_time = a.log_time.at ? a.log_time : b.log_time;
     both.parse = a.parse.at ? a.parse : b.parse;
     return es_union_write(&l->match, &both, &q->match, err);

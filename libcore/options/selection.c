@@ -55,11 +55,15 @@ const struct es_option es_filter_options[] = {
     {0, "grep", "TEXT", "only events whose data contains this plain text; if repeated, any must match", ES_OPT_GREP,
      .flags = ES_REMOTE | ES_REPEATS, .rest_help = "whose data contains this plain text; several: any of them",
      .other_names = "-g -F --search --contains --text --find --pattern --like --fixed-strings"},
-    {'i', "ignore-case", NULL, "with --grep: upper and lower case are the same", ES_OPT_IGNORE_CASE, .flags = ES_REMOTE,
-     .rest_help = "with grep: upper and lower case are the same",
+    {0, "exclude", "TEXT", "leave out events whose data contains this plain text; repeatable", ES_OPT_EXCLUDE,
+     .flags = ES_REMOTE | ES_REPEATS, .rest_help = "whose data does not contain this plain text; several: none of them",
+     .other_names = "--except --without --invert-grep --grep-v"},
+    {'i', "ignore-case", NULL, "with --grep and --exclude: upper and lower case are the same", ES_OPT_IGNORE_CASE,
+     .flags = ES_REMOTE, .rest_help = "with grep and exclude: upper and lower case are the same",
      .other_names = "--case-insensitive --insensitive --nocase --regexp-ignore-case"},
-    {'E', "extended-regexp", NULL, "with --grep: the texts are regular expressions, as in jq", ES_OPT_EXTENDED_REGEXP,
-     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "with grep: the texts are regular expressions, as in jq",
+    {'E', "extended-regexp", NULL, "the texts of --grep and --exclude are regular expressions, as in jq",
+     ES_OPT_EXTENDED_REGEXP, .flags = ES_REMOTE | ES_BY_TOOL,
+     .rest_help = "the texts of grep and exclude are regular expressions, as in jq",
      .other_names = "-P --regexp --perl-regexp --egrep --grep-regex"},
     {0, "match", "JSON", "only events that contain this JSON, like {\"data\":{\"total\":{\"$gt\":100}}}", ES_OPT_MATCH,
      .flags = ES_REMOTE | ES_ONCE, .rest_help = "that contain this JSON"},
@@ -69,8 +73,8 @@ const struct es_option es_filter_options[] = {
     {0, "select-file", "FILE", "read the expression of --select from FILE", ES_OPT_SELECT_FILE, .flags = ES_ONCE},
     {0, "select-timeout", "TIME", "CPU time limit for one event; default 1s", ES_OPT_SELECT_TIMEOUT,
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "processor time for one event; default 1s"},
-    {'v', "invert-match", NULL, "only events that do not pass these filters", ES_OPT_INVERT, .flags = ES_REMOTE,
-     .other_names = "--not --exclude --except --without --invert-grep --grep-v"},
+    {'v', "invert-match", NULL, "only events that do not pass these filters together", ES_OPT_INVERT,
+     .flags = ES_REMOTE, .other_names = "--not"},
     {0},
 };
 
@@ -257,8 +261,13 @@ static int end_union(struct es_selection *s, struct esdb_error *err) {
     return rc;
 }
 
-/* Adds the regular expressions of --grep to the `select` of the finished query, which may end with a comment. */
+static size_t count_texts(const struct es_buffer *list) {
+    return list->len / sizeof(struct esdb_text);
+}
+
+/* Adds the regular expressions of --grep and --exclude to the `select` of the finished query, which may end with a comment. */
 static int extend_select(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    const bool has_both = s->greps.len > 0 && s->excludes.len > 0;
     struct es_buffer *b = &s->condition;
     struct es_union u;
     int rc = es_union_parse(&s->memory, q->match, &u, err);
@@ -266,25 +275,54 @@ static int extend_select(struct es_selection *s, struct esdb_query *q, struct es
     if (rc != 0)
         return rc;
     es_buffer_clear(b);
-    es_grep_put_condition(b, (void *)s->greps.at, s->greps.len / sizeof(struct esdb_text), s->ignores_case,
-                          u.parse.at != NULL);
+    es_buffer_add_string(b, has_both ? "(" : "");
+    if (s->greps.len > 0)
+        es_grep_put_condition(b, (void *)s->greps.at, count_texts(&s->greps), s->ignores_case, u.parse.at != NULL);
+    es_buffer_add_string(b, has_both ? " and " : "");
+    if (s->excludes.len > 0) {
+        es_grep_put_condition(b, (void *)s->excludes.at, count_texts(&s->excludes), s->ignores_case,
+                              u.parse.at != NULL);
+        es_grep_negate_condition(b);
+    }
+    es_buffer_add_string(b, has_both ? ")" : "");
     if (q->select.at)
         es_buffer_printf(b, " and (\n%.*s\n)", (int)q->select.len, q->select.at);
     q->select = es_buffer_text(b);
     return b->failed ? es_fail(err, -ENOMEM, "the filters") : 0;
 }
 
-/* Adds --grep, --parse and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
+/* Makes the plain texts of an option the value of its member in `match`. That value points into `json`. */
+static int put_texts(const struct es_selection *s, const char *name, const struct es_buffer *texts,
+                     struct es_buffer *json, struct esdb_text *member, struct esdb_error *err) {
+    if (texts->len == 0 || s->greps_for_patterns)
+        return 0;
+    if (member->at)
+        return es_fail(err, ESDB_EUSAGE, "--%s and $%s in --match are mutually exclusive; use only one of them", name,
+                       name);
+    es_buffer_clear(json);
+    es_grep_put(json, (void *)texts->at, count_texts(texts), s->ignores_case);
+    *member = es_buffer_text(json);
+    return json->failed ? es_fail(err, -ENOMEM, "the filters") : 0;
+}
+
+static bool has_texts(const struct es_selection *s) {
+    return s->greps.len > 0 || s->excludes.len > 0;
+}
+
+/* Adds --grep, --exclude, --parse and --log-time to the `match` of the finished query. The bounds then apply to the log's own time. */
 static int extend_match(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
-    size_t grep_count = s->greps_for_patterns ? 0 : s->greps.len / sizeof(struct esdb_text);
-    size_t path_count = s->time_paths.len / sizeof(struct esdb_text);
+    size_t path_count = count_texts(&s->time_paths);
     struct es_union u;
 
-    if (grep_count == 0 && path_count == 0 && s->parse_json.len == 0)
+    if ((!has_texts(s) || s->greps_for_patterns) && path_count == 0 && s->parse_json.len == 0)
         return 0;
 
     int rc = es_union_parse(&s->memory, q->match, &u, err);
 
+    if (rc == 0)
+        rc = put_texts(s, "grep", &s->greps, &s->grep_json, &u.grep, err);
+    if (rc == 0)
+        rc = put_texts(s, "exclude", &s->excludes, &s->exclude_json, &u.exclude, err);
     if (rc != 0)
         return rc;
     if (s->parse_json.len > 0) {
@@ -292,14 +330,6 @@ static int extend_match(struct es_selection *s, struct esdb_query *q, struct esd
             return es_fail(err, ESDB_EUSAGE,
                            "--parse and $parse in --match are mutually exclusive; use only one of them");
         u.parse = es_buffer_text(&s->parse_json);
-    }
-    if (grep_count > 0) {
-        if (u.grep.at)
-            return es_fail(err, ESDB_EUSAGE,
-                           "--grep and $grep in --match are mutually exclusive; use only one of them");
-        es_buffer_clear(&s->grep_json);
-        es_grep_put(&s->grep_json, (void *)s->greps.at, grep_count, s->ignores_case);
-        u.grep = es_buffer_text(&s->grep_json);
     }
     if (path_count > 0) {
         if (u.log_time.at)
@@ -312,7 +342,7 @@ static int extend_match(struct es_selection *s, struct esdb_query *q, struct esd
         q->since_us = 0;
         q->until_us = UINT64_MAX;
     }
-    if (s->grep_json.failed || s->log_time_json.failed)
+    if (s->log_time_json.failed)
         return es_fail(err, -ENOMEM, "the filters");
     return es_union_write(&s->memory, &u, &q->match, err);
 }
@@ -350,6 +380,8 @@ int es_selection_take(struct es_selection *s, int id, const char *value, struct 
         return add_text(value, "event id", &s->ids, &q->ids, &q->id_count, err);
     case ES_OPT_GREP:
         return add_checked(&s->greps, value, es_grep_check, err);
+    case ES_OPT_EXCLUDE:
+        return add_checked(&s->excludes, value, es_grep_check, err);
     case ES_OPT_IGNORE_CASE:
         s->ignores_case = true;
         return 0;
@@ -397,7 +429,7 @@ static const char *contradiction(const struct es_selection *s) {
         return "--all and a stream's name are mutually exclusive; use only one of them";
     if (q->flags & ESDB_REGEX && q->flags & ESDB_LITERAL)
         return "--regex and --literal are mutually exclusive; use only one of them";
-    if (q->flags & ESDB_REGEX && q->stream_count == 0 && s->greps.len > 0)
+    if (q->flags & ESDB_REGEX && q->stream_count == 0 && has_texts(s))
         return "--regex is for the names of streams; for a regular expression in --grep, use -E";
     if (q->flags & ESDB_REGEX && q->stream_count == 0)
         return "--regex needs a STREAM: the expression";
@@ -409,12 +441,12 @@ static const char *contradiction(const struct es_selection *s) {
         return "--log-time-format needs --log-time";
     if (s->is_time_format_only && !s->time_format.at)
         return "--log-time-only needs --log-time-format";
-    if (s->greps_for_patterns && s->greps.len == 0)
-        return "-E needs --grep, as in: -E --grep 'timeout|refused'";
-    if (s->ignores_case && s->greps.len == 0)
-        return "--ignore-case needs --grep";
-    if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && s->greps.len == 0)
-        return "-v needs a filter: --type, --where, --tag, --id, --grep, --match or --select";
+    if (s->greps_for_patterns && !has_texts(s))
+        return "-E needs --grep or --exclude, as in: -E --grep 'timeout|refused'";
+    if (s->ignores_case && !has_texts(s))
+        return "--ignore-case needs --grep or --exclude";
+    if (q->flags & ESDB_INVERT && !esdb_query_has_filter(q) && !has_texts(s))
+        return "-v needs a filter: --type, --where, --tag, --id, --grep, --exclude, --match or --select";
     return q->since_us > q->until_us ? "--since is after --until; swap them" : NULL;
 }
 
@@ -462,7 +494,7 @@ int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint
 
     if (rc != 0)
         return rc;
-    es_log_time_put(&json, (const void *)s->time_paths.at, s->time_paths.len / sizeof(struct esdb_text), s->time_format,
+    es_log_time_put(&json, (const void *)s->time_paths.at, count_texts(&s->time_paths), s->time_format,
                     s->is_time_format_only, since_us, until_us);
     u.log_time = es_buffer_text(&json);
     rc = json.failed ? es_fail(err, -ENOMEM, "the filters") : es_union_write(&s->memory, &u, &q->match, err);
@@ -478,10 +510,12 @@ void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->wheres);
     es_buffer_release(&s->sets);
     es_buffer_release(&s->greps);
+    es_buffer_release(&s->excludes);
     es_buffer_release(&s->condition);
     es_buffer_release(&s->time_paths);
     es_buffer_release(&s->parse_json);
     es_buffer_release(&s->grep_json);
+    es_buffer_release(&s->exclude_json);
     es_buffer_release(&s->log_time_json);
     es_pool_release(&s->memory);
 }

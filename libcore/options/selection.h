@@ -24,6 +24,7 @@ enum {
     ES_OPT_ALL_TAGS,
     ES_OPT_ID,
     ES_OPT_GREP,
+    ES_OPT_EXCLUDE,
     ES_OPT_IGNORE_CASE,
     ES_OPT_MATCH,
     ES_OPT_SELECT,
@@ -64,15 +65,16 @@ extern const struct es_option es_stream_operands[]; /* the operands of a tool, a
 /* What was taken so far. It borrows the values. */
 struct es_selection {
     struct esdb_query q;
-    const char *link;                   /* NULL: none */
-    struct es_buffer greps, time_paths; /* struct esdb_text: the values of --grep and --log-time */
+    const char *link;                             /* NULL: none */
+    struct es_buffer greps, excludes, time_paths; /* struct esdb_text: the values of --grep, --exclude and --log-time */
     bool ignores_case, greps_for_patterns;
     struct es_buffer condition; /* the `select` that es_selection_finish() has made for -E */
     struct esdb_text time_format;
     bool is_time_format_only;
-    struct es_buffer grep_json, log_time_json; /* what es_selection_finish() has made of them for `match` */
-    struct es_buffer parse_json;               /* the value of --parse as a JSON string; empty: none */
-    uint64_t from_us, to_us; /* the times of --from and --to, as es_selection_finish() found them in the query */
+    struct es_buffer grep_json, exclude_json,
+        log_time_json;           /* what es_selection_finish() has made of them for `match` */
+    struct es_buffer parse_json; /* the value of --parse as a JSON string; empty: none */
+    uint64_t from_us, to_us;     /* the times of --from and --to, as es_selection_finish() found them in the query */
     bool has_as_of_time;
     uint64_t as_of_us;                                  /* only the store can turn it into q.as_of */
     struct es_buffer streams, types, tags, ids, wheres; /* the arrays of q */

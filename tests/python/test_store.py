@@ -96,6 +96,8 @@ def test_grep(store):
     store.append('log', NewEvent('Line', 'Timeout', event_id='a'), NewEvent('Line', b'timeout \xe9', event_id='b'))
     assert ids(store.read(Query(grep='timeout'))) == 'b'
     assert ids(store.read(Query(grep=['refused', 'TIMEOUT'], ignore_case=True))) == 'a b'
+    assert ids(store.read(Query(grep=['refused', 'TIMEOUT'], exclude='OUT ', ignore_case=True))) == 'a'
+    assert ids(store.read(Query(exclude=['refused', 'Timeout']))) == 'b'
 
 
 def test_a_union_as_a_condition(store):

@@ -58,6 +58,7 @@ class Query:
         ids: Ids = None,
         where: Mapping[str, str | UUID | int | float | bool | None] | None = None,
         grep: Names = None,
+        exclude: Names = None,
         ignore_case: bool = False,
         parse: str | None = None,
         match: Mapping[str, Any] | None = None,
@@ -122,7 +123,9 @@ class Query:
         sets = None if self._has_no_sets else any_of
         self._has_start = max(q.from_position, q.from_version, q.since_us) > 0
         times = _move_times(q, log_time, log_time_format, log_time_only)
-        special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$log_time": times}
+        if ignore_case and grep is None and exclude is None:
+            raise UsageError("ignore_case needs grep or exclude")
+        special = {"$or": sets, "$grep": _grep(grep, ignore_case), "$exclude": _grep(exclude, ignore_case), "$log_time": times}
         q.match = _match(match, special)
         q.select, self._warnings, self._has_failed = _bind(select, args)
         if select_timeout is not None:
@@ -248,8 +251,6 @@ def _wheres(where: Mapping[str, object]) -> tuple[Any, int]:
 
 def _grep(texts: Names, ignore_case: bool) -> dict[str, Any] | None:
     if texts is None:
-        if ignore_case:
-            raise UsageError("ignore_case needs grep")
         return None
     search: dict[str, Any] = {"texts": [texts] if isinstance(texts, str) else sorted(set(texts))}
     if ignore_case:  # written as the tools write it, so that both save the same selector

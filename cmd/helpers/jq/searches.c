@@ -79,6 +79,8 @@ enum es_regex_result searches_run(struct searches *s, struct esdb_text data) {
         for (const struct es_search_pattern *p = search->patterns; p; p = p->next, c++)
             if (result == ES_SEARCH_NOT_FOUND)
                 result = run_pattern(c, subject);
+        if (search->excludes && result != ES_SEARCH_FAILED)
+            result = result == ES_SEARCH_FOUND ? ES_SEARCH_NOT_FOUND : ES_SEARCH_FOUND;
         if (result != ES_SEARCH_FOUND)
             return result;
     }

@@ -59,7 +59,10 @@ static struct es_search *read_search(struct splitting *s, struct esdb_text text)
         *end = p;
         end = &p->next;
     } while (fmt_text_skip(&text, ") or "));
-    return fmt_text_is(text, "))") || fmt_text_is(text, "))\n") ? search : NULL;
+    if (!fmt_text_skip(&text, ")"))
+        return NULL;
+    search->excludes = fmt_text_skip(&text, ES_SEARCH_NEGATION);
+    return fmt_text_is(text, ")") || fmt_text_is(text, ")\n") ? search : NULL;
 }
 
 /* Takes a pair of parentheses, with all that they enclose. */

@@ -1,7 +1,8 @@
 /* search.h: the searches of -E within a jq condition. They are saved as jq (es_grep_put_condition), which every version can run.
  * But jq is slow and prints numbers anew, so they are taken out of the condition when it is compiled.
  *
- * An event passes the condition if and only if each search has a pattern that matches its subject, and it passes the rest. */
+ * An event passes the condition if and only if each search has a pattern that matches its subject, and it passes the rest.
+ * A search of --exclude must have no such pattern instead. */
 #ifndef ES_FILTER_NATIVE_SEARCH_H
 #define ES_FILTER_NATIVE_SEARCH_H
 
@@ -11,6 +12,7 @@
 #define ES_SEARCH_IN(value) "(if .data != null then " value " | tostring else .data_base64 // \"\" | @base64d end | "
 #define ES_SEARCH_IN_DATA ES_SEARCH_IN(".data")
 #define ES_SEARCH_IN_LINE ES_SEARCH_IN("(.data | objects | .line | strings) // .data")
+#define ES_SEARCH_NEGATION " | not" /* follows the calls in a search of --exclude */
 
 struct es_search_pattern {
     struct esdb_text text;
@@ -21,6 +23,7 @@ struct es_search_pattern {
 struct es_search {
     struct es_search_pattern *patterns;
     bool is_parsed;
+    bool excludes;                                      /* it then has no requirements, so only the helper decides */
     const struct es_requirements *for_ascii, *for_utf8; /* by the kind of subject (requirements.h); NULL: none */
     struct es_search *next;                             /* a link and its reader may have one each */
 };
