@@ -258,7 +258,8 @@ static uint64_t rank_of_event(const struct es_framer *f) {
 /* Moves the event from the frame, which has shown that it is valid, to the sorter. */
 static int hold_back(struct es_framer *f, const struct esdb_new_event *e, uint64_t line) {
     esdb_batch_clear(f->frame.batch);
-    return es_sorter_add(f->sorter, e, (struct es_sorter_origin){.line = line, .rank = rank_of_event(f)}, &f->err);
+    return es_sorted_events_add(f->sorter, e, (struct es_sorter_origin){.line = line, .rank = rank_of_event(f)},
+                                &f->err);
 }
 
 /* Returns what the event lacks for the options of the import, or NULL. */
@@ -450,7 +451,7 @@ static enum es_framer_state fill_from_sorter(struct es_framer *f) {
         struct esdb_new_event e;
         struct es_sorter_origin origin;
 
-        if (es_sorter_first(f->sorter, &e, &origin, &f->err) != 0)
+        if (es_sorted_events_first(f->sorter, &e, &origin, &f->err) != 0)
             return ES_FRAMER_FAILED;
         if (is_full(f) || !has_room(f, &e))
             return ES_FRAMER_FULL;

@@ -12,7 +12,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/import/ingest.h"
 #include "libcore/import/remote_store.h"
-#include "libcore/import/sorter.h"
+#include "libcore/import/sorted_events.h"
 #include "libcore/import/source_cursor.h"
 #include "libcore/import/stream_order.h"
 

@@ -626,7 +626,7 @@ void es_import_begin_sorting(esdb_import *i, const struct es_sorting *sorting) {
     } else if (i->framer.drops_times) {
         o->preserve = true;
     }
-    if (i->maps.failed || !(i->framer.sorter = es_sorter_open(sorting->memory))) {
+    if (i->maps.failed || !(i->framer.sorter = es_sorted_events_open(sorting->memory))) {
         i->rc = es_fail(&i->err, -ENOMEM, "--sort");
     } else if (sorting->by.at) {
         o->maps = (const void *)i->maps.at;

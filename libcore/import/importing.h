@@ -6,7 +6,7 @@
 #include "libcore/import/dialect.h"
 #include "libcore/import/file_records.h"
 #include "libcore/import/remote_store.h"
-#include "libcore/import/sorter.h"
+#include "libcore/import/sorted_events.h"
 #include "libcore/import/source_cursor.h"
 
 /* Makes an event invalid if its causation_id differs from the one in the options. `is_gone`: the store lacks that event, so

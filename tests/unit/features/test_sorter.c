@@ -1,7 +1,7 @@
-/* Sorting the events of an import, with runs of a few events. */
+/* The sorter, with runs of a few records: the events of an import, and records under a limit. */
 #include <errno.h>
 
-#include "libcore/import/sorter.h"
+#include "libcore/import/sorted_events.h"
 #include "libcore/os/calls.h"
 #include "tests/unit/store_fixture.h"
 
@@ -27,7 +27,8 @@ static void make_input(struct input *in) {
         *e = (struct esdb_new_event){.stream_id = {noise + i, 3}, .event_type = {noise, 1 + i % 5}, .binary = i % 2};
         e->epoch_us = 1 + ((uint64_t)test_below(times) << 33);
         if (test_below(4) > 0)
-            e->data = (struct esdb_text){noise + i, test_below(test_below(20) == 0 ? DATA_MAX : 20)};
+            e->data = (struct esdb_text){noise + i, test_below(20) == 0 ? test_below(DATA_MAX)
+                                                                        : test_below(2) * 245 + test_below(20)};
         if (test_below(2) > 0)
             e->metadata = e->event_id = e->data_content_type = e->metadata_content_type =
                 (struct esdb_text){noise + i, i % 7};
@@ -56,7 +57,7 @@ static int add_all(struct es_sorter *s, const struct input *in, struct esdb_erro
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < in->count; i++)
-        rc = es_sorter_add(s, &in->events[i], (struct es_sorter_origin){.line = i}, err);
+        rc = es_sorted_events_add(s, &in->events[i], (struct es_sorter_origin){.line = i}, err);
     return rc == 0 ? es_sorter_finish(s, err) : rc;
 }
 
@@ -69,7 +70,7 @@ static void take_all(struct es_sorter *s, const struct input *in) {
     for (size_t left = in->count; left > 0; left--) {
         assert_int_equal(es_sorter_left(s), left);
         for (uint64_t again = test_below(2) + 1; again > 0; again--)
-            assert_int_equal(es_sorter_first(s, &e, &origin, NULL), 0);
+            assert_int_equal(es_sorted_events_first(s, &e, &origin, NULL), 0);
         uint64_t line = origin.line;
 
         assert_true(line < in->count);
@@ -87,11 +88,59 @@ static void test_stable_order_with_any_memory(void **state) {
 
     (void)state;
     for (unsigned round = 0; round < 100; round++) {
-        struct es_sorter *s = es_sorter_open((size_t)1 << round % 20);
+        struct es_sorter *s = es_sorted_events_open((size_t)1 << round % 20);
 
         make_input(&in);
         assert_int_equal(add_all(s, &in, NULL), 0);
         take_all(s, &in);
+        es_sorter_close(s);
+    }
+}
+
+struct numbered {
+    struct es_sort_key key;
+    size_t number;
+};
+
+static int by_key_and_number(const void *first, const void *second) {
+    const struct numbered *a = first, *b = second;
+
+    if (a->key.major != b->key.major)
+        return a->key.major < b->key.major ? -1 : 1;
+    if (a->key.minor != b->key.minor)
+        return a->key.minor < b->key.minor ? -1 : 1;
+    return a->number < b->number ? -1 : a->number > b->number;
+}
+
+static struct es_sorter *open_limited(size_t memory, uint64_t limit) {
+    return es_sorter_open(&(struct es_sorter_options){.memory = memory, .texts = 1, .limit = limit, .purpose = "test"});
+}
+
+/* In every third round the keys descend, so that each record displaces an earlier one. */
+static void test_limit_gives_the_beginning_of_the_order(void **state) {
+    static struct numbered all[EVENTS_MAX];
+
+    (void)state;
+    for (unsigned round = 0; round < 200; round++) {
+        const size_t count = test_below(EVENTS_MAX), limit = 1 + test_below(round % 2 ? 10 : EVENTS_MAX);
+        struct es_sorter *s = open_limited((size_t)1 << test_below(18), limit);
+
+        for (size_t i = 0; i < count; i++) {
+            all[i] = (struct numbered){{round % 3 ? test_below(40) : (count - i) / 4, test_below(2)}, i};
+            assert_int_equal(es_sorter_add(s, all[i].key, &(struct esdb_text){(char *)&i, sizeof i}, NULL), 0);
+        }
+        assert_int_equal(es_sorter_finish(s, NULL), 0);
+        qsort(all, count, sizeof *all, by_key_and_number);
+        for (size_t i = 0; i < count && i < limit; i++) {
+            struct es_sort_key key;
+            struct esdb_text text;
+
+            assert_int_equal(es_sorter_first(s, &key, &text, NULL), 0);
+            assert_memory_equal(&key, &all[i].key, sizeof key);
+            assert_same_text(text, (struct esdb_text){(char *)&all[i].number, sizeof all[i].number});
+            assert_int_equal(es_sorter_remove(s, NULL), 0);
+        }
+        assert_int_equal(es_sorter_left(s), 0);
         es_sorter_close(s);
     }
 }
@@ -117,7 +166,7 @@ static void test_full_disk_shows_before_the_first_event(void **state) {
     real = es_os;
     es_os.pwrite = write_until_full;
     for (unsigned writes = 0; rc != 0; writes++) {
-        struct es_sorter *s = es_sorter_open(4096);
+        struct es_sorter *s = es_sorted_events_open(4096);
         struct esdb_error err = {0};
 
         writes_left = writes;
@@ -132,10 +181,28 @@ static void test_full_disk_shows_before_the_first_event(void **state) {
     es_os = real;
 }
 
+static void test_small_limit_needs_no_file(void **state) {
+    struct es_sorter *s = open_limited(4096, 10);
+
+    (void)state;
+    real = es_os;
+    es_os.pwrite = write_until_full;
+    writes_left = 0;
+    for (uint64_t major = 10000; major > 0; major--)
+        assert_int_equal(es_sorter_add(s, (struct es_sort_key){.major = major}, &(struct esdb_text){noise, 6}, NULL),
+                         0);
+    assert_int_equal(es_sorter_finish(s, NULL), 0);
+    assert_int_equal(es_sorter_left(s), 10);
+    es_sorter_close(s);
+    es_os = real;
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stable_order_with_any_memory),
+        cmocka_unit_test(test_limit_gives_the_beginning_of_the_order),
         cmocka_unit_test(test_full_disk_shows_before_the_first_event),
+        cmocka_unit_test(test_small_limit_needs_no_file),
     };
     test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
