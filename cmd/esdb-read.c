@@ -12,6 +12,7 @@
 #include "cmd/process/served.h"
 #include "cmd/read/count_by.h"
 #include "cmd/read/doubts.h"
+#include "cmd/read/reading.h"
 #include "cmd/read/top_events.h"
 #include "cmd/remote/remote_run.h"
 #include "cmd/select/archive_option.h"
@@ -23,6 +24,7 @@
 #include "libcore/archive/cursor/archive_read.h"
 #include "libcore/filter/jq_transform.h"
 #include "libcore/filter/log_time.h"
+#include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/path.h"
 #include "libcore/fold/tally.h"
 #include "libcore/ops/access_path.h"
@@ -60,6 +62,8 @@ static const struct cmd_tool tool = {
                 "esdb-read web --count-by .data.path --mean .data.ms --top 5 --top-by mean\n"
                 "# The three hours in which a text log reported the most timeouts\n"
                 "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
+                "# One request in several logs, in the order in which its lines were logged\n"
+                "esdb-read 'log-*' --log-time .data --grep req-4711\n"
                 "# The last hour of a log whose lines begin with their time, without guessing\n"
                 "esdb-read --all --log-time .data --log-time-format '%F %T' \\\n"
                 "    --log-time-only --since -1h\n"
@@ -76,7 +80,8 @@ static const struct cmd_tool tool = {
         "@SECONDS since 1970, epoch_us (15 to 17 digits), now, today, yesterday, tomorrow (midnight), or a\n"
         "span: -2h, +5min, '1h30min ago' (us ms s min h d w month y). Both bounds are inclusive instants.\n"
         "\n"
-        "Each event is a line of JSON, in order of positions: position, stream_id, version, event_id, event_type,\n"
+        "Events come in the order of their positions or, with --log-time, in that of their logged times.\n"
+        "Each event is a line of JSON: position, stream_id, version, event_id, event_type,\n"
         "epoch_us, data, metadata, data_content_type, metadata_content_type. Absent fields are omitted;\n"
         "binary data is data_base64. --output data prints the data alone: text without quotes, binary data unchanged.\n"
         "A line feed follows, unless binary data has a content type such as image/png.\n"
@@ -111,15 +116,16 @@ struct answer {
     bool count_only, any, exit_status;
     bool ranks_events; /* --top without groups */
     bool no_pager;
-    struct es_read_purpose purpose;
-    esdb_archive *archive; /* NULL: the read needs none */
-    esdb_tally *tally;     /* --count-by and statistics; owned */
+    struct cmd_sources sources;
+    struct cmd_arrangement arrangement;
+    esdb_tally *tally; /* --count-by and statistics; owned */
     struct cmd_progress progress;
     uint64_t end;          /* of the store, for the progress; 0: none is shown */
     uint64_t progress_due; /* at this count */
     bool explains, explains_in_json;
     unsigned threads; /* 0: the default */
     uint64_t count, last_position, begin_us;
+    bool is_cut;                        /* the limit of an order by time has left events out */
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
 
@@ -157,6 +163,39 @@ static void check_count_by(struct answer *a) {
     cmd_note_tally(a->tally);
 }
 
+/* Over HTTP, clients continue after a position, so they must ask for another order. */
+static bool wants_order_by_time(void) {
+    const bool is_time = cmd_has("order") ? cmd_choice("order", "time, position") == 0 : !cmd_client_variable("ROUTE");
+
+    return is_time && cmd_has("log-time"); /* the times of appends never decrease */
+}
+
+/* The order decides which events are within a limit, but not how many, nor what is computed from all events. */
+static void check_order(const struct esdb_query *q, struct answer *a) {
+    const bool takes_all = q->limit == UINT64_MAX;
+
+    if (!wants_order_by_time() || a->any || a->count_only)
+        return;
+    a->arrangement.order.by_time = !takes_all || !(a->tally || a->ranks_events);
+    if (cmd_has("last"))
+        es_tally_order_by_time(a->tally);
+    if (cmd_has("last") || a->arrangement.order.by_time)
+        cmd_select_orders_by_time();
+}
+
+/* To order by time, the cursors must give all events, which they do fastest forwards. */
+static void arrange(struct esdb_query *q, struct answer *a) {
+    struct cmd_order *order = &a->arrangement.order;
+
+    order->reverse = q->flags & ESDB_REVERSE;
+    order->limit = q->limit;
+    order->by_time &= q->limit > 0;
+    if (order->by_time) {
+        q->flags &= ~(unsigned)ESDB_REVERSE;
+        q->limit = UINT64_MAX;
+    }
+}
+
 static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args) {
     const struct cmd_given *reverse = cmd_last("reverse");
     bool first = cmd_has("first"), has_limit = cmd_has("limit");
@@ -185,6 +224,8 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     check_count_by(a);
     if (first || a->any)
         q->limit = 1;
+    check_order(q, a);
+    a->sources.purpose.only_counts = a->any || a->count_only;
     cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
     if (a->tally)
@@ -240,7 +281,7 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     cmd_message("segments: %" PRIu64 " read, %" PRIu64 " skipped", x.segments_read, x.segments - x.segments_read);
     if (zones > 0)
         cmd_message("zones: %" PRIu64 " of %" PRIu64 " skipped", zones_skipped, zones);
-    if (a->archive)
+    if (a->sources.archive)
         cmd_message("archives: read too, but not counted here; " CMD_LEAVE_OUT_ARCHIVES);
     cmd_message("events: %" PRIu64 " looked at, %" PRIu64 " matched, %.1f ms", x.events_read, x.events,
                 (double)us / 1000);
@@ -261,18 +302,17 @@ static void begin_progress(esdb *db, struct esdb_query *q, struct answer *a) {
         a->end = q->to_position + 1;
 }
 
-static void show_progress(struct answer *a, const struct esdb_query *q, const esdb_cursor *stored,
-                          const esdb_archive_cursor *merged) {
+static void show_progress(struct answer *a, const struct esdb_query *q, const struct cmd_cursors *c) {
     uint64_t position;
     struct stat st;
 
     a->progress_due = a->count + PROGRESS_EVENTS;
     if (a->count > 0 && !is_silent(a) && (fstat(STDOUT_FILENO, &st) != 0 || !S_ISREG(st.st_mode)))
         return;
-    if (!merged && q->flags & ESDB_REVERSE)
+    if (!c->merged && q->flags & ESDB_REVERSE)
         return;
-    if (!merged || !es_archive_cursor_position(merged, &position))
-        position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(stored);
+    if (!c->merged || !es_archive_cursor_position(c->merged, &position))
+        position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(c->stored);
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
@@ -291,23 +331,36 @@ static void take_first_event(esdb *db, const struct esdb_query *q, struct answer
     if (cmd_output_is_for_people() && !a->no_pager && !cmd_is_served())
         cmd_pager_begin();
     if (cmd_pager_is_running() || (!cmd_stdout()->terminal && !cmd_is_served())) {
+        const uint64_t logged_us = es_logged_us(e); /* the hints may read this event again */
+
         cmd_hint_at_times(db, q, false);
         cmd_suggest_for_found(db, q);
+        es_logged_us_note(e, logged_us);
     }
 }
 
-static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_cursor *merged,
-                      const struct esdb_event *e, struct esdb_error *err) {
-    struct esdb_text prepared = merged ? es_archive_cursor_prepared(merged, e) : (struct esdb_text){0};
+/* Returns what threads have made of the event; len 0: nothing. */
+static struct esdb_text find_prepared(const struct cmd_reading *r, const struct esdb_event *e) {
+    const struct cmd_cursors *c = &r->cursors;
 
-    if (prepared.len == 0)
-        prepared = es_cursor_prepared(stored, e);
+    if (cmd_reading_holds_back(r))
+        return (struct esdb_text){0};
+
+    const struct esdb_text archived = c->merged ? es_archive_cursor_prepared(c->merged, e) : (struct esdb_text){0};
+
+    return archived.len > 0 ? archived : es_cursor_prepared(c->stored, e);
+}
+
+static int take_event(struct answer *a, struct cmd_reading *r, const struct esdb_event *e, struct esdb_error *err) {
+    const struct esdb_text prepared = find_prepared(r, e);
+
     a->last_position = e->position;
     a->count++;
     if (a->tally) {
+        const bool may_count_ahead = !r->cursors.merged && !cmd_reading_holds_back(r);
         int rc = cmd_count_by_add(a->tally, e, prepared, err);
 
-        return rc == 0 && !merged ? es_cursor_count_ahead(stored, e, a->tally, &a->count, err) : rc;
+        return rc == 0 && may_count_ahead ? es_cursor_count_ahead(r->cursors.stored, e, a->tally, &a->count, err) : rc;
     }
     if (a->ranks_events)
         return cmd_top_events_add(e, err);
@@ -320,7 +373,13 @@ static int take_event(struct answer *a, esdb_cursor *stored, const esdb_archive_
     return 0;
 }
 
-static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_cursor *merged) {
+static void use_threads_for_events(const struct answer *a, const struct cmd_cursors *c) {
+    es_cursor_use_threads(c->stored, a->threads, ES_SCAN_EVENTS, NULL);
+    if (c->merged)
+        es_archive_cursor_use_threads(c->merged, a->threads, ES_SCAN_EVENTS, NULL);
+}
+
+static void use_threads_for_answer(struct answer *a, const struct cmd_cursors *c) {
     const struct cmd_out *out = cmd_stdout();
     enum es_scan_purpose purpose = ES_SCAN_EVENTS;
     const void *subject = NULL;
@@ -333,92 +392,79 @@ static void use_threads(struct answer *a, esdb_cursor *stored, esdb_archive_curs
         purpose = ES_SCAN_JQ;
         subject = &a->transform;
     }
-    if (merged) /* it formats nothing, because a prepared line would double the room that an open archive takes */
-        es_archive_cursor_use_threads(merged, a->threads, purpose, subject);
+    if (c->merged) /* it formats nothing, because a prepared line would double the room that an open archive takes */
+        es_archive_cursor_use_threads(c->merged, a->threads, purpose, subject);
     if (!is_silent(a) && cmd_fields_preparer()) {
         purpose = ES_SCAN_CUSTOM;
         subject = cmd_fields_preparer();
     } else if (!is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color) {
         purpose = ES_SCAN_JSON;
     }
-    es_cursor_use_threads(stored, a->threads, purpose, subject);
-}
-
-/* Adds the archived events, if the read needs any. The position at the time of --as-of may be among removed events. */
-static int open_merged(esdb *db, const struct esdb_query *q, struct answer *a, esdb_cursor *stored,
-                       esdb_archive_cursor **out, struct esdb_error *err) {
-    struct esdb_query then = *q;
-    uint64_t as_of_us;
-
-    if (cmd_as_of_time(&as_of_us) && as_of_us < then.until_us)
-        then.until_us = as_of_us;
-    a->purpose = (struct es_read_purpose){.decides = cmd_seen_is_given(), .only_counts = a->any || a->count_only};
-    int rc = a->archive ? 0 : cmd_archive_open_if_needed(db, q, &a->purpose, &a->archive, err);
-    then.flags |= ESDB_ON_DEMAND;
-    return rc == 0 && a->archive ? esdb_archive_cursor_merge(a->archive, &then, stored, out, err) : rc;
+    es_cursor_use_threads(c->stored, a->threads, purpose, subject);
 }
 
 /* Returns ES_EXIT_INVALID after a message if --select failed on events. */
-static int report_select(const esdb_cursor *stored, const esdb_archive_cursor *merged) {
+static int report_select(const struct cmd_cursors *c) {
     struct esdb_explain x = {0};
-    int status = cmd_report_select(stored);
+    int status = cmd_report_select(c->stored);
 
-    if (merged)
-        esdb_archive_cursor_explain(merged, &x);
+    if (c->merged)
+        esdb_archive_cursor_explain(c->merged, &x);
     return cmd_report_failed_select(&x) ? ES_EXIT_INVALID : status;
 }
 
-/* Returns whether a cursor can continue after this error. */
-static bool can_continue(int rc, const struct esdb_query *q) {
-    return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST);
+/* Returns whether the read continues after this error. If events are missing, those that were held back must still be printed. */
+static bool can_continue(int rc, const struct esdb_query *q, const struct cmd_reading *r) {
+    return rc == ESDB_ECORRUPT || rc == ESDB_EHISTORY || (rc == ESDB_EINVALID && q->flags & ESDB_UPCAST) ||
+           (rc == ESDB_EINCOMPLETE && cmd_reading_holds_back(r));
 }
 
 /* What is left of a log is a fair answer, unless the reader has said where it begins, or decides on the result. */
 static bool lacks_events(esdb *db, const struct esdb_query *q, const struct answer *a) {
     const bool needs_all = cmd_has("since") || cmd_has("from") || cmd_has("versions") || cmd_seen_is_given();
 
-    return needs_all && es_check_missing_events(db, q, a->purpose, a->archive) != 0;
+    return needs_all && es_check_missing_events(db, q, a->sources.purpose, a->sources.archive) != 0;
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct cmd_out *out = cmd_stdout();
     struct esdb_event e;
-    esdb_cursor *stored = NULL;
-    esdb_archive_cursor *merged = NULL;
+    struct cmd_reading r;
     int status = 0, failed, rc;
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err); /* report_select() sums them up */
-    if (rc == 0)
-        rc = open_merged(db, q, a, stored, &merged, &err);
+    rc = cmd_reading_open(&r, &a->sources, q, &a->arrangement, &err);
     if (rc != 0 || lacks_events(db, q, a)) {
-        esdb_archive_cursor_close(merged);
-        esdb_cursor_close(stored);
+        cmd_reading_close(&r);
         return rc != 0 ? cmd_report(rc, &err) : cmd_stop_after_failure();
     }
-    use_threads(a, stored, merged);
+    if (cmd_reading_holds_back(&r))
+        use_threads_for_events(a, &r.cursors);
+    else
+        use_threads_for_answer(a, &r.cursors);
     for (;;) {
-        rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
+        rc = cmd_reading_next(&r, &e, &err);
         if (rc == ESDB_END || out->failed)
             break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count >= a->progress_due))
-            show_progress(a, q, stored, merged);
+            show_progress(a, q, &r.cursors);
         if (rc == 0 && a->count == 0)
             take_first_event(db, q, a, &e);
-        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, stored, merged, &e, &err)) == 0))
+        if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, &r, &e, &err)) == 0))
             continue;
         cmd_progress_end(&a->progress);
         cmd_print_flush(out);
         cmd_out_flush(out); /* so that messages appear where the damage is */
         status = cmd_report(rc, &err);
-        if (!can_continue(rc, q))
+        if (!can_continue(rc, q, &r))
             break;
         err = (struct esdb_error){0};
     }
     cmd_progress_end(&a->progress);
-    const bool has_result = status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && merged);
+    const bool has_result =
+        status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && r.cursors.merged);
     if (a->ranks_events && has_result && (failed = cmd_top_events_print()) != 0)
         status = failed;
     if (a->tally && has_result && (failed = cmd_count_by_print(a->tally)) != 0)
@@ -428,38 +474,32 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
     if (a->explains)
-        explain(a, stored);
-    if (merged)
-        cmd_hint_at_archives(q, es_archive_cursor_unpacked(merged));
-    failed = report_select(stored, merged);
-    esdb_archive_cursor_close(merged);
-    esdb_cursor_close(stored);
+        explain(a, r.cursors.stored);
+    if (r.cursors.merged)
+        cmd_hint_at_archives(q, es_archive_cursor_unpacked(r.cursors.merged));
+    failed = report_select(&r.cursors);
+    a->is_cut = r.collected > a->arrangement.order.limit;
+    cmd_reading_close(&r);
     cmd_top_events_end();
     return status != 0 ? status : failed;
 }
 
 /* Finds the columns of --fields data[]. It reports no errors or warnings, because printing the events meets them again. */
-static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a) {
+static void survey_events(const struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct esdb_event e;
-    esdb_cursor *stored = NULL;
-    esdb_archive_cursor *merged = NULL;
+    struct cmd_reading r;
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    int rc = esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &stored, &err);
+    int rc = cmd_reading_open(&r, &a->sources, q, &a->arrangement, &err);
 
     if (rc == 0)
-        es_cursor_use_threads(stored, a->threads, ES_SCAN_EVENTS, NULL);
-    if (rc == 0)
-        rc = open_merged(db, q, a, stored, &merged, &err);
-    if (merged)
-        es_archive_cursor_use_threads(merged, a->threads, ES_SCAN_EVENTS, NULL);
-    for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q)) {
-        rc = merged ? esdb_archive_cursor_next(merged, &e, &err) : esdb_cursor_next(stored, &e, &err);
+        use_threads_for_events(a, &r.cursors);
+    for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q, &r)) {
+        rc = cmd_reading_next(&r, &e, &err);
         if (rc == 0)
             cmd_print_survey(&e);
     }
-    esdb_archive_cursor_close(merged);
-    esdb_cursor_close(stored);
+    cmd_reading_close(&r);
     es_audience_swap(user);
 }
 
@@ -470,7 +510,7 @@ static int read_spread_events(esdb *db, const struct esdb_query *q, struct answe
 
     if (esdb_end_position(db, &end, NULL) == 0 && end > q->from_position && end <= q->to_position)
         so_far.to_position = end - 1;
-    survey_events(db, &so_far, a);
+    survey_events(&so_far, a);
     cmd_print_prepare_header();
     return read_events(db, &so_far, a);
 }
@@ -507,6 +547,9 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
         (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
+    a.sources.db = db;
+    a.sources.purpose.decides = cmd_seen_is_given();
+    arrange(&q, &a);
     cmd_warn_of_unix_time(db, "from");
     cmd_warn_of_unix_time(db, "to");
     cmd_warn_of_constant_statistics();
@@ -516,8 +559,8 @@ int main(int argc, char **argv) {
     cmd_check_append_time(db, &q);
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
-    past = cmd_check_past_archived(db, a.archive, &q);
-    esdb_archive_close(a.archive);
+    past = cmd_check_past_archived(db, a.sources.archive, &q);
+    esdb_archive_close(a.sources.archive);
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
     if (status != ES_EXIT_DAMAGED && past == 0 && !a.any && !cmd_link_selected() &&
         (a.count == 0 || q.stream_count > 1)) {
@@ -533,7 +576,9 @@ int main(int argc, char **argv) {
     if (status == 0)
         cmd_hint_at_result(db, &q);
     if (status == 0 && a.count > 0 && a.count == q.limit)
-        cmd_hint_at_limit(db, &q, a.last_position);
+        cmd_hint_if_limit_cuts(db, &q, a.last_position);
+    if (status == 0 && a.is_cut)
+        cmd_hint_at_limit(a.arrangement.order.limit);
     if (status == 0)
         cmd_hint_at_names(db, &q, a.count);
     if (status == 0 && (a.exit_status || a.any) && a.count == 0) /* "none" is an answer that --strict may doubt too */

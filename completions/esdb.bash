@@ -42,7 +42,7 @@ _esdb_value() {
     --archive | --with-archive | --backup | --from-backup) echo '<directories>' ;;
     --by) echo 'event correlation' ;;
     --kind) echo 'scan stream write-sync lock-write-sync' ;;
-    --order) echo 'stream none' ;;
+    --order) [ "$tool" = esdb-read ] && echo 'time position' || echo 'stream none' ;;
     --park) echo 'event stream stop' ;;
     --ack) echo 'auto stdin' ;;
     --compress) echo 'lz4 zstd' ;;

@@ -43,7 +43,7 @@ function __esdb_value -a tool option argument
         case --kind
             echo scan stream write-sync lock-write-sync
         case --order
-            echo stream none
+            test $tool = read; and echo time position; or echo stream none
         case --park
             echo event stream stop
         case --ack

@@ -89,17 +89,29 @@ static bool has_event_beyond(esdb *db, const struct esdb_query *q, uint64_t posi
     return cmd_selects_any_event(db, &rest);
 }
 
+static bool counts_events(void) {
+    return cmd_has("count") || cmd_has("count-by");
+}
+
 /* Statistics without keys get no hint: they have one row, so -n can only be meant for their events. */
-void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position) {
-    const bool counts = cmd_has("count") || cmd_has("count-by");
+static bool may_mistake_limit(void) {
+    return es_is_watched() && cmd_has("limit") && (counts_events() || cmd_has("top"));
+}
+
+void cmd_hint_at_limit(uint64_t limit) {
     const bool may_mean_top = cmd_has("count-by") && !cmd_has("top");
 
-    if (!es_is_watched() || !cmd_has("limit") || !(counts || cmd_has("top")) || !has_event_beyond(db, q, last_position))
+    if (!may_mistake_limit())
         return;
     es_hint("%s ended the read after %llu event%s, so the others were not %s; %s",
-            cmd_client_variable("ROUTE") ? "limit" : "-n", (unsigned long long)q->limit, q->limit == 1 ? "" : "s",
-            counts ? "counted" : "ranked",
+            cmd_client_variable("ROUTE") ? "limit" : "-n", (unsigned long long)limit, limit == 1 ? "" : "s",
+            counts_events() ? "counted" : "ranked",
             may_mean_top ? ES_ADVICE("for the largest groups, use --top N instead") : "leave it out to include them");
+}
+
+void cmd_hint_if_limit_cuts(esdb *db, const struct esdb_query *q, uint64_t last_position) {
+    if (may_mistake_limit() && has_event_beyond(db, q, last_position))
+        cmd_hint_at_limit(q->limit);
 }
 
 /* Beside keys or other statistics, it is plain that a number is wanted. */

@@ -14,7 +14,8 @@ void cmd_hint_at_text_data(const struct esdb_event *e);
 void cmd_hint_at_absent_keys(const esdb_tally *t);
 
 /* After a read that reached its limit at this position, points out if a count or ranking lacks further events. */
-void cmd_hint_at_limit(esdb *db, const struct esdb_query *q, uint64_t last_position);
+void cmd_hint_if_limit_cuts(esdb *db, const struct esdb_query *q, uint64_t last_position);
+void cmd_hint_at_limit(uint64_t limit); /* the same if it is known to have left events out */
 
 #define CMD_LEAVE_OUT_ARCHIVES "to leave them out, use --no-archive, or --since for a later start"
 

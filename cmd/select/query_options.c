@@ -18,7 +18,7 @@
 
 static struct es_selection chosen = ES_SELECTION_INIT; /* for as long as the process runs */
 static struct es_log_time *log_time;                   /* likewise; NULL: none */
-static bool counts_by_period;
+static bool orders_by_time, counts_by_period;
 
 void cmd_selection_option(struct cmd_given *g) {
     struct esdb_error err = {0};
@@ -130,6 +130,10 @@ void cmd_change_times(struct esdb_query *q, const char *option, uint64_t since_u
     q->until_us = chosen.time_paths.len > 0 ? until_us : MIN(until_us, chosen.q.until_us);
 }
 
+void cmd_select_orders_by_time(void) {
+    orders_by_time = true;
+}
+
 void cmd_select_counts_by_period(void) {
     counts_by_period = true;
 }
@@ -163,23 +167,27 @@ static void warn_of_epoch_us(void) {
                 "in --%s, .epoch_us is the time of the append; the time of --log-time is .logged_us", option);
 }
 
-static void begin_log_time(void) {
+static bool answer_needs_log_time(void) {
+    return cmd_was_given("since") || cmd_was_given("until") || orders_by_time || counts_by_period || uses_logged_us() ||
+           (cmd_output_names_time() && !cmd_output_is_for_people());
+}
+
+/* Only an answer that needs the time leaves out the events without one. A terminal shows the time unasked, and must get the same
+ * events as a pipe. */
+static void begin_log_time(struct esdb_query *q) {
     struct esdb_error err = {0};
-
-    warn_of_epoch_us();
-    if (!cmd_was_given("since") && !cmd_was_given("until") && !counts_by_period && !cmd_output_names_time() &&
-        !uses_logged_us())
-        cmd_usage_error("--log-time needs --since or --until%s",
-                        cmd_find_option("count-by")
-                            ? ", --count-by with a period such as hour, --min time, --max time, .logged_us,"
-                              " --jq, or a table, CSV or --fields with time"
-                            : "");
-
-    int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
+    const int rc = es_log_time_open(es_buffer_text(&chosen.log_time_json), &log_time, &err);
 
     if (rc != 0)
         exit(cmd_report(rc, &err));
+    warn_of_epoch_us();
     cmd_print_log_time(log_time);
+    if (answer_needs_log_time())
+        return;
+    if (cmd_output_names_time())
+        q->flags |= ES_KEEPS_UNTIMED;
+    else
+        cmd_check_argument(NULL, es_selection_drop_log_time(&chosen, q, &err), &err);
 }
 
 struct es_log_time *cmd_log_time(void) {
@@ -234,7 +242,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     if (q->select.at)
         cmd_hints_use_query(q);
     if (chosen.time_paths.len > 0)
-        begin_log_time();
+        begin_log_time(q);
     else if (uses_logged_us() && !es_names_field(q->match, "log_time") && !chosen.link) /* a link may have it */
         es_failure(ES_WARN_DOUBTFUL_ARGUMENT, ".logged_us is null without --log-time");
     if (chosen.link)

@@ -23,7 +23,9 @@ const struct esdb_query *cmd_selection(void); /* what these options say, even wi
 /* Returns true if --as-of TIME was given. */
 bool cmd_as_of_time(uint64_t *epoch_us);
 
-/* Call before cmd_select() if events are counted by a period, which gives --log-time a use without --since and --until. */
+/* Call these before cmd_select() if events are ordered by their time, or counted by a period. It ignores a --log-time that nothing
+ * uses. */
+void cmd_select_orders_by_time(void);
 void cmd_select_counts_by_period(void);
 bool cmd_counts_by_period(void);
 

@@ -22,7 +22,8 @@ const char *es_spell_advice(const char *advice, char room[ES_ADVICE_ROOM]) {
     for (char *name = room; (name = strstr(name, "--"));) {
         memmove(name, name + 2, strlen(name + 2) + 1);
         char *end = name + strspn(name, "abcdefghijklmnopqrstuvwxyz-");
-        if (*end == ' ' && ((end[1] >= 'A' && end[1] <= 'Z') || fmt_text_begins(fmt_text(name), "no-warn ")))
+        if (*end == ' ' &&
+            ((end[1] >= 'A' && end[1] <= 'Z') || fmt_begins(name, "no-warn ") || fmt_begins(name, "order ")))
             *end = '=';
     }
     return room;

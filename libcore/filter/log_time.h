@@ -13,6 +13,9 @@
 
 #define ES_LOG_TIME_PATHS_MAX 16u /* bounds what a request can cost for each event */
 
+/* A flag of struct esdb_query, like those of query/hidden.h: an event without a time passes, for a reader that only shows the times. */
+#define ES_KEEPS_UNTIMED (1u << 20)
+
 struct es_log_time;
 
 /* ESDB_EUSAGE: the text is not a path, with or without the order of a date before it. */

@@ -141,6 +141,10 @@ void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time) {
     t->plan.log_time = log_time;
 }
 
+void es_tally_order_by_time(esdb_tally *t) {
+    t->plan.orders_by_time = true;
+}
+
 void es_tally_keep_top(esdb_tally *t, uint64_t count) {
     t->top = count;
     t->is_ranked |= count > 0;
@@ -215,7 +219,7 @@ static int find_group(esdb_tally *t, struct es_tally_key key, uint32_t *n, struc
     return 0;
 }
 
-static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, struct esdb_text inputs,
+static int take_inputs(esdb_tally *t, const struct group *g, const struct es_tally_values *v, struct esdb_text inputs,
                        struct esdb_error *err) {
     struct esdb_text spellings[ES_TALLY_STATISTICS_MAX];
     uint64_t spelled = 0; /* a bit for each statistic that has one */
@@ -223,7 +227,8 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
     for (const unsigned char *at = (const unsigned char *)inputs.at;
          inputs.len > 0 && (const char *)at < inputs.at + inputs.len;) {
         size_t i = *at++;
-        struct es_tally_input in = {.position = position, .owner = (uint32_t)(g->number * t->plan.statistics + i)};
+        struct es_tally_input in = {
+            .order_us = v->order_us, .position = v->position, .owner = (uint32_t)(g->number * t->plan.statistics + i)};
         in.bytes = es_tally_next_part(&at, &in.kind);
         if (in.kind == ES_INPUT_REFUSAL)
             return es_fail(err, ESDB_EINVALID, "%.*s", (int)in.bytes.len, in.bytes.at);
@@ -242,7 +247,7 @@ static int take_inputs(esdb_tally *t, const struct group *g, uint64_t position, 
         is_missing = false;
         int rc = t->plan.statistic[i].aggregate->take(state_of(t, g, i), &in, &t->pool);
         if (rc == -ERANGE)
-            return es_tally_fail_at(position, "the sum has too many digits", err);
+            return es_tally_fail_at(v->position, "the sum has too many digits", err);
         if (rc < 0)
             return rc == -E2BIG ? refuse_size(t, err) : es_fail(err, rc, "tally");
     }
@@ -255,7 +260,7 @@ static int count_values(esdb_tally *t, const struct es_tally_values *v, struct e
         uint32_t n = 0;
         int rc = find_group(t, es_tally_next_key(&keys), &n, err);
         if (rc == 0)
-            rc = take_inputs(t, &t->group[n], v->position, inputs, err);
+            rc = take_inputs(t, &t->group[n], v, inputs, err);
         if (rc < 0)
             return rc;
         t->group[n].count += v->events;

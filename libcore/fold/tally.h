@@ -16,6 +16,9 @@ bool es_tally_separates_times(const esdb_tally *t, uint64_t one_us, uint64_t oth
 /* Makes those use the log's own time. Call before the first event. `log_time` is borrowed, and may be NULL. */
 void es_tally_use_log_time(esdb_tally *t, struct es_log_time *log_time);
 
+/* Makes --last choose by that time, and only among equal times by position. The events may come in any order. */
+void es_tally_order_by_time(esdb_tally *t);
+
 /* Makes esdb_tally_next() return only the `count` largest groups, the largest first: by the first sum if there is one, otherwise by
  * their counts. Equal groups stay in the order of their keys. 0: all groups, in that order. */
 void es_tally_keep_top(esdb_tally *t, uint64_t count);

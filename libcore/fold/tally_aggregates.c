@@ -102,6 +102,7 @@ static int choose(union es_tally_state *s, const struct es_tally_input *in, stru
     memcpy(s->chosen.at, in->bytes.at, in->bytes.len);
     s->chosen.len = in->bytes.len;
     s->chosen.kind = in->kind;
+    s->chosen.order_us = in->order_us;
     s->chosen.position = in->position;
     return 0;
 }
@@ -132,7 +133,9 @@ static int take_greater(union es_tally_state *s, const struct es_tally_input *in
 }
 
 static int take_later(union es_tally_state *s, const struct es_tally_input *in, struct es_tally_pool *pool) {
-    return in->position >= s->chosen.position ? choose(s, in, pool) : 0;
+    const bool is_later =
+        in->order_us != s->chosen.order_us ? in->order_us > s->chosen.order_us : in->position >= s->chosen.position;
+    return is_later ? choose(s, in, pool) : 0;
 }
 
 static int print_chosen(const union es_tally_state *s, uint64_t rank, const struct es_tally_pool *pool,

@@ -14,8 +14,8 @@
 struct es_tally_input {
     char kind; /* 'n': a packed number; 's': text; 'j': JSON */
     struct esdb_text bytes;
-    uint64_t position; /* of the event */
-    uint32_t owner;    /* tells the state that takes it from all others of the tally */
+    uint64_t order_us, position; /* of the event, as in struct es_tally_values */
+    uint32_t owner;              /* tells the state that takes it from all others of the tally */
 };
 
 /* Packs a number for an input. Returns the length. */
@@ -28,7 +28,7 @@ union es_tally_state {
     struct {
         char *at; /* owned */
         size_t len, room;
-        uint64_t position;
+        uint64_t order_us, position;
         char kind; /* 0: none yet */
     } chosen;
     struct {

@@ -47,6 +47,7 @@ struct es_tally_plan {
     size_t parts, statistics;
     size_t key_expressions;       /* how many of the parts are expressions */
     struct es_log_time *log_time; /* borrowed; NULL: periods use epoch_us */
+    bool orders_by_time;          /* es_tally_order_by_time() */
     bool allows_jq;
     bool is_native;              /* every expression has a native form */
     struct es_buffer jq_program; /* all expressions, for the events that need libjq; empty: there are none */

@@ -395,6 +395,8 @@ static int put_values(struct es_tally_plan *t, struct es_tally_cache *cache, con
                       struct es_buffer *out, struct esdb_error *err) {
     struct es_tally_values values = {.position = e->position, .events = 1, .is_parsed = es_event_is_parsed(e)};
     size_t begin = out->len;
+    if (t->orders_by_time)
+        values.order_us = es_log_time_or_epoch(t->log_time, e);
     es_buffer_add(out, &values, sizeof values);
     if (values.is_parsed)
         put_spellings(t, e, out);

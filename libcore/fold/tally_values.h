@@ -17,6 +17,7 @@
 
 struct es_tally_values {
     uint64_t position;
+    uint64_t order_us;             /* its time if the plan orders by that, otherwise 0 */
     uint32_t inputs_len, keys_len; /* bytes */
     uint32_t events;               /* that have these values: 1, except in a summary */
     bool is_parsed;

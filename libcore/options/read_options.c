@@ -27,6 +27,9 @@ const struct es_option es_read_range_options[] = {
      .other_names = "--oldest --earliest --one"},
     {'r', "reverse", NULL, "newest first", .flags = ES_REMOTE,
      .other_names = "--backwards --backward --desc --descending --newest --newest-first --latest --recent"},
+    {0, "order", "WHAT", "time: by the time of --log-time, as is the default with it; position: as appended",
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "time: by the time of log-time; position (default): as appended",
+     .other_names = "--chronological --timeline --no-sort --unsorted"},
     {0},
 };
 
@@ -58,7 +61,7 @@ const struct es_option es_read_result_options[] = {
      "with --top: rank events by a path like .data.ms; with --count-by: rank groups by a column like mean",
      .flags = ES_REMOTE | ES_BY_TOOL | ES_ONCE,
      .rest_help = "with top: rank events by a path like .data.ms; with count-by: rank groups by a column like mean",
-     .other_names = "--sort --sort-by --order --order-by --rank --largest --slowest"},
+     .other_names = "--sort --sort-by --order-by --rank --largest --slowest"},
     {0, "any", NULL, "print nothing; exit with status 0 if an event matches, otherwise 4",
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "no events; 404 if none matches",
      .other_names = "-q --quiet --silent --exists"},

@@ -502,6 +502,17 @@ int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint
     return rc;
 }
 
+int es_selection_drop_log_time(struct es_selection *s, struct esdb_query *q, struct esdb_error *err) {
+    struct es_union u;
+    const int rc = es_union_parse(&s->memory, q->match, &u, err);
+
+    if (rc != 0)
+        return rc;
+    es_buffer_clear(&s->time_paths);
+    u.log_time = (struct esdb_text){0};
+    return es_union_write(&s->memory, &u, &q->match, err);
+}
+
 void es_selection_release(struct es_selection *s) {
     es_buffer_release(&s->streams);
     es_buffer_release(&s->types);

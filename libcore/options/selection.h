@@ -99,6 +99,9 @@ int es_selection_finish(struct es_selection *s, struct esdb_query *q, struct esd
 int es_selection_change_times(struct es_selection *s, struct esdb_query *q, uint64_t since_us, uint64_t until_us,
                               struct esdb_error *err);
 
+/* Takes --log-time out of the finished query, which has neither --since nor --until. */
+int es_selection_drop_log_time(struct es_selection *s, struct esdb_query *q, struct esdb_error *err);
+
 void es_selection_release(struct es_selection *s);
 
 /* Writes into the pool what is left of a query's `match` without its filters: the pattern of --parse, if any. 0 or a code. */

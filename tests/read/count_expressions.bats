@@ -51,7 +51,6 @@ setup() {
         assert_output --partial 2020-03-05T10:00:00.000000
     done
     PAGER='cat' run -0 script -qec 'esdb-read app --log-time .data' /dev/null </dev/null
-    run -2 esdb-read app --log-time .data --count-by type --output csv
 }
 
 @test "--jq gets the log's time, natively, through libjq and in a large scan" {

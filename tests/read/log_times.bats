@@ -233,9 +233,9 @@ formats() {
 @test "a log of Unix times causes no warning, even beside one of dates or with a second path" {
     lines app '2024-03-05 10:05:00 failed' 'PoolError'
     lines squid '1709633100.123 GET' 'expires 2024-03-05 10:30:00' '1709633101 GET' '1709633102 GET'
-    finds '0 1 0 1 2 3' app squid "${window[@]}"
+    finds '0 1 0 2 3 1' app squid "${window[@]}"
     assert_equal "$(<messages)" ''
-    finds '0 0 1 2 3' app squid "${window[@]}" --log-time .epoch_us
+    finds '0 0 2 3 1' app squid "${window[@]}" --log-time .epoch_us
     assert_equal "$(<messages)" ''
 }
 

@@ -105,7 +105,7 @@ END
 |404 not found
 END
     jq -Rc '{event_type: "Line", epoch_us: 1710000000000000, data: split("|")[1]}' forms | esdb-append -q --preserve s
-    TZ=Europe/Paris run_split esdb-read s --log-time .data --fields time --output table --no-warn guessed-time
+    TZ=Europe/Paris run_split esdb-read s --log-time .data --order position --fields time --output table --no-warn guessed-time
     assert_success
     assert_equal "$(cut -c -19 <<<"$output")" "$(grep -o '^[^|]\+' forms)"
     assert_line 2024-10-27T02:30:00.000000+02:00
@@ -117,10 +117,10 @@ END
 @test "--log-time bounds reads, folds and archives, and each warns of events without a time" {
     local window=(app --log-time .data --since 2024-03-05T10:00) tool
     app_log
-    finds '0 3' "${window[@]}"
-    finds 3 "${window[@]}" -r -n 1
+    finds '3 0' "${window[@]}"
+    finds 0 "${window[@]}" -r -n 1
     finds 3 "${window[@]}" -v --grep Timeout
-    finds '0 1 3' "${window[@]}" --log-time .epoch_us
+    finds '3 0 1' "${window[@]}" --log-time .epoch_us
     run -0 esdb-fold "${window[@]}" --count true
     assert_line --index 0 --partial 'needs the order'
     assert_line --index 1 2
@@ -160,7 +160,6 @@ END
     refuses 'not UTF-8' esdb-read app --grep $'\351'
     refuses '--top needs --count-by' esdb-read app --top 1
     refuses --top esdb-read app --count-by type --top 0
-    refuses '--log-time needs' esdb-read app --log-time .data --count-by type
     refuses 'unknown event field' esdb-read app --log-time .time --since -1h
     refuses '-v needs a filter' esdb-read app --log-time .data --since -1h -v
     refuses 'cannot be used with --name' esdb-fold --name n app --count true --log-time .data --since -1h

@@ -8,6 +8,7 @@ spec:
           args: [httpd, --listen, "0.0.0.0:7480", --tls-cert, /etc/esdb-tls/tls.crt, --tls-key, /etc/esdb-tls/tls.key]
           env:
             - {name: ESDB_STORE, value: /data/store}
+            - {name: TMPDIR, value: /scratch}
           ports:
             - {name: https, containerPort: 7480, protocol: TCP}
           readinessProbe:
@@ -24,6 +25,10 @@ spec:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/esdb, readOnly: true}
             - {name: tls, mountPath: /etc/esdb-tls, readOnly: true}
+            - {name: scratch, mountPath: /scratch}
       volumes:
+        # For ordering events by their logged time, which must not fill the store's volume.
+        - name: scratch
+          emptyDir: {}
         - name: tls
           secret: {secretName: esdb-tls, defaultMode: 288} # 0440

@@ -1,0 +1,70 @@
+/* reading.c: see reading.h. */
+#include "cmd/read/reading.h"
+
+#include <assert.h>
+
+#include "libcore/base/advice.h"
+#include "libcore/filter/native/logged_us.h"
+
+#define STEP_EVENTS 65536 /* between two pauses */
+
+int cmd_reading_open(struct cmd_reading *r, struct cmd_sources *sources, const struct esdb_query *q,
+                     const struct cmd_arrangement *how, struct esdb_error *err) {
+    static char room[ES_ADVICE_ROOM];
+
+    *r = (struct cmd_reading){.matches = how->order.by_time ? CMD_COLLECTING : CMD_PASSING};
+    assert(!how->order.by_time || (q->limit == UINT64_MAX && !(q->flags & ESDB_REVERSE)));
+
+    int rc = cmd_cursors_open(&r->cursors, sources, q, err);
+
+    if (rc == 0 && how->order.by_time)
+        rc = cmd_timeline_init(&r->by_time, how->order, "ordering by time",
+                               es_spell_advice("--order position needs no such file", room), err);
+    return rc;
+}
+
+void cmd_reading_close(struct cmd_reading *r) {
+    cmd_timeline_release(&r->by_time);
+    cmd_cursors_close(&r->cursors);
+}
+
+/* Returns 0 once all matches are in the timeline. */
+static int collect_matches(struct cmd_reading *r, struct esdb_error *err) {
+    struct esdb_event e;
+    int rc;
+
+    while ((rc = cmd_cursors_next(&r->cursors, &e, err)) == 0) {
+        if ((rc = cmd_timeline_add(&r->by_time, &e, err)) != 0)
+            return rc;
+        if (++r->collected % STEP_EVENTS == 0)
+            return ESDB_PAUSED;
+    }
+    if (rc != ESDB_END)
+        return rc;
+    r->matches = CMD_GIVING;
+    return cmd_timeline_finish(&r->by_time, err);
+}
+
+static int next_match(struct cmd_reading *r, struct esdb_event *out, struct esdb_error *err) {
+    if (r->matches == CMD_PASSING)
+        return cmd_cursors_next(&r->cursors, out, err);
+
+    const int rc = r->matches == CMD_COLLECTING ? collect_matches(r, err) : 0;
+
+    return rc == 0 ? cmd_timeline_next(&r->by_time, out, err) : rc;
+}
+
+/* An event may have been erased while it was held back. ESDB_PAUSED: it is left out. */
+static int recheck(struct cmd_reading *r, const struct esdb_event *e, struct esdb_error *err) {
+    const uint64_t logged_us = es_logged_us(e); /* looking for erasures may read other events */
+    const int rc = esdb_cursor_recheck(r->cursors.stored, e, err);
+
+    es_logged_us_note(e, logged_us);
+    return rc == ESDB_END ? ESDB_PAUSED : rc;
+}
+
+int cmd_reading_next(struct cmd_reading *r, struct esdb_event *out, struct esdb_error *err) {
+    const int rc = next_match(r, out, err);
+
+    return rc == 0 && cmd_reading_holds_back(r) ? recheck(r, out, err) : rc;
+}

@@ -1,0 +1,85 @@
+/* timeline.c: see timeline.h. */
+#include "cmd/read/timeline.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "libcore/base/error.h"
+#include "libcore/filter/native/json_value.h"
+#include "libcore/filter/native/logged_us.h"
+
+enum { FIELDS, STREAM, TYPE, ID, DATA, METADATA, DATA_TYPE, METADATA_TYPE, TEXTS };
+enum { IS_BINARY = 1, IS_PARSED = 2 };
+
+/* What a record has besides its key and texts. There is no padding, which would be written too. */
+struct fields {
+    uint64_t version, epoch_us, logged_us, flags;
+};
+
+int cmd_timeline_init(struct cmd_timeline *t, struct cmd_order order, const char *purpose, const char *advice,
+                      struct esdb_error *err) {
+    const struct es_sorter_options o = {ES_SORT_MEMORY, TEXTS, order.limit, purpose, advice};
+
+    *t = (struct cmd_timeline){.order = order, .sorter = es_sorter_open(&o)};
+    return t->sorter ? 0 : es_fail(err, -ENOMEM, "%s", purpose);
+}
+
+void cmd_timeline_release(struct cmd_timeline *t) {
+    es_sorter_close(t->sorter);
+    *t = (struct cmd_timeline){0};
+}
+
+/* Turns a time or position into a part of the key, and back. */
+static uint64_t in_direction(const struct cmd_timeline *t, uint64_t number) {
+    return t->order.reverse ? UINT64_MAX - number : number;
+}
+
+int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, struct esdb_error *err) {
+    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e),
+                                  (e->binary ? IS_BINARY : 0) | (es_event_is_parsed(e) ? IS_PARSED : 0)};
+    const uint64_t time_us = fields.logged_us > 0 ? fields.logged_us : e->epoch_us;
+    const struct es_sort_key key = {t->order.by_time ? in_direction(t, time_us) : 0, in_direction(t, e->position)};
+    const struct esdb_text texts[TEXTS] = {[FIELDS] = {(const char *)&fields, sizeof fields},
+                                           [STREAM] = e->stream_id,
+                                           [TYPE] = e->event_type,
+                                           [ID] = e->event_id,
+                                           [DATA] = e->data,
+                                           [METADATA] = e->metadata,
+                                           [DATA_TYPE] = e->data_content_type,
+                                           [METADATA_TYPE] = e->metadata_content_type};
+
+    return es_sorter_add(t->sorter, key, texts, err);
+}
+
+int cmd_timeline_finish(struct cmd_timeline *t, struct esdb_error *err) {
+    return es_sorter_finish(t->sorter, err);
+}
+
+int cmd_timeline_next(struct cmd_timeline *t, struct esdb_event *out, struct esdb_error *err) {
+    struct esdb_text texts[TEXTS];
+    struct es_sort_key key;
+    struct fields fields;
+    int rc = t->has_given ? es_sorter_remove(t->sorter, err) : 0;
+
+    if (rc == 0)
+        rc = es_sorter_left(t->sorter) > 0 ? es_sorter_first(t->sorter, &key, texts, err) : ESDB_END;
+    t->has_given = rc == 0;
+    if (rc != 0)
+        return rc;
+    memcpy(&fields, texts[FIELDS].at, sizeof fields);
+    *out = (struct esdb_event){.position = in_direction(t, key.minor),
+                               .version = fields.version,
+                               .epoch_us = fields.epoch_us,
+                               .stream_id = texts[STREAM],
+                               .event_type = texts[TYPE],
+                               .event_id = texts[ID],
+                               .data = texts[DATA],
+                               .metadata = texts[METADATA],
+                               .data_content_type = texts[DATA_TYPE],
+                               .metadata_content_type = texts[METADATA_TYPE],
+                               .binary = fields.flags & IS_BINARY};
+    if (fields.flags & IS_PARSED)
+        out->data_content_type.at = es_parsed_content_type;
+    es_logged_us_note(out, fields.logged_us);
+    return 0;
+}

@@ -1,0 +1,36 @@
+/* timeline.h: takes events in any order, and gives them back by logged time or by position, in a fixed amount of memory.
+ *
+ * Of two events with the same time, the one with the lower position is the earlier. So a trace stays behind its line. */
+#ifndef CMD_READ_TIMELINE_H
+#define CMD_READ_TIMELINE_H
+
+#include "libcore/base/sorter.h"
+
+struct cmd_order {
+    bool by_time; /* otherwise by position */
+    bool reverse;
+    uint64_t limit; /* only so many of the first events are kept; at least 1 */
+};
+
+/* All zero: it can only be released. */
+struct cmd_timeline {
+    struct cmd_order order;
+    struct es_sorter *sorter; /* owned */
+    bool has_given;           /* the sorter's first event was given, and may still be in use */
+};
+
+/* `purpose` and `advice` are as in struct es_sorter_options. These functions return 0 or -errno. */
+int cmd_timeline_init(struct cmd_timeline *t, struct cmd_order order, const char *purpose, const char *advice,
+                      struct esdb_error *err);
+void cmd_timeline_release(struct cmd_timeline *t);
+
+/* Copies an event, with the logged time that is noted for it (logged_us.h). Without one, it stands at the time of its append. */
+int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, struct esdb_error *err);
+
+/* Call once, after the last event. A lack of room shows here at the latest. */
+int cmd_timeline_finish(struct cmd_timeline *t, struct esdb_error *err);
+
+/* Gives the next event, which is valid until the next call, and notes its logged time again. ESDB_END: there is none. */
+int cmd_timeline_next(struct cmd_timeline *t, struct esdb_event *out, struct esdb_error *err);
+
+#endif
