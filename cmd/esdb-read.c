@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -62,8 +63,8 @@ static const struct cmd_tool tool = {
                 "esdb-read web --count-by .data.path --mean .data.ms --top 5 --top-by mean\n"
                 "# The three hours in which a text log reported the most timeouts\n"
                 "esdb-read --all --grep timeout -i --log-time .data --count-by hour --top 3\n"
-                "# One request in several logs, in the order in which its lines were logged\n"
-                "esdb-read 'log-*' --log-time .data --grep req-4711\n"
+                "# One request in several logs, in the order of their times, with context\n"
+                "esdb-read 'log-*' --log-time .data --grep req-4711 -C 3\n"
                 "# The last hour of a log whose lines begin with their time, without guessing\n"
                 "esdb-read --all --log-time .data --log-time-format '%F %T' \\\n"
                 "    --log-time-only --since -1h\n"
@@ -129,6 +130,11 @@ struct answer {
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
 
+/* Returns whether events are not printed as they are found. */
+static bool is_silent(const struct answer *a) {
+    return a->count_only || a->any || a->tally || a->ranks_events;
+}
+
 static void check_top(struct answer *a) {
     if (cmd_has("count-by") || (!cmd_has("top") && !cmd_has("top-by")))
         return;
@@ -183,10 +189,25 @@ static void check_order(const struct esdb_query *q, struct answer *a) {
         cmd_select_orders_by_time();
 }
 
+static void check_context(struct answer *a) {
+    const uint64_t both = cmd_number_in("context", 0, UINT32_MAX, 0);
+
+    a->arrangement.has_context = cmd_has("context") || cmd_has("before-context") || cmd_has("after-context");
+    a->arrangement.context.before = cmd_number_in("before-context", 0, UINT32_MAX, both);
+    a->arrangement.context.after = cmd_number_in("after-context", 0, UINT32_MAX, both);
+    if (a->arrangement.has_context && is_silent(a))
+        cmd_usage_error("-A, -B and -C print the events around each match, so they cannot be used with --count, --any, "
+                        "--top or statistics; leave them out");
+    if (a->arrangement.has_context && cmd_has("seen"))
+        cmd_usage_error("--seen records only what the filters select, so it cannot be used with -A, -B or -C");
+}
+
 /* To order by time, the cursors must give all events, which they do fastest forwards. */
 static void arrange(struct esdb_query *q, struct answer *a) {
     struct cmd_order *order = &a->arrangement.order;
 
+    if (a->arrangement.has_context)
+        a->arrangement.context.around = cmd_context_query(q);
     order->reverse = q->flags & ESDB_REVERSE;
     order->limit = q->limit;
     order->by_time &= q->limit > 0;
@@ -225,6 +246,7 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
     if (first || a->any)
         q->limit = 1;
     check_order(q, a);
+    check_context(a);
     a->sources.purpose.only_counts = a->any || a->count_only;
     cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
@@ -285,11 +307,6 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
         cmd_message("archives: read too, but not counted here; " CMD_LEAVE_OUT_ARCHIVES);
     cmd_message("events: %" PRIu64 " looked at, %" PRIu64 " matched, %.1f ms", x.events_read, x.events,
                 (double)us / 1000);
-}
-
-/* Returns whether events are not printed as they are found. */
-static bool is_silent(const struct answer *a) {
-    return a->count_only || a->any || a->tally || a->ranks_events;
 }
 
 /* Shows progress while nothing is printed, or the output goes to a file. For this, the cursor pauses regularly. */
@@ -364,7 +381,9 @@ static int take_event(struct answer *a, struct cmd_reading *r, const struct esdb
     }
     if (a->ranks_events)
         return cmd_top_events_add(e, err);
-    if (prepared.len > 0 && !a->transform.jq)
+    if (r->context)
+        cmd_print_in_context(cmd_stdout(), e, cmd_context_gave_context(r->context), cmd_context_gave_gap(r->context));
+    else if (prepared.len > 0 && !a->transform.jq)
         cmd_print_prepared(cmd_stdout(), prepared);
     else if (prepared.len > 0 && es_jq_is_idle(a->transform.jq))
         cmd_print_transformed(cmd_stdout(), e, prepared);
@@ -508,8 +527,10 @@ static int read_spread_events(esdb *db, const struct esdb_query *q, struct answe
     struct esdb_query so_far = *q;
     uint64_t end;
 
-    if (esdb_end_position(db, &end, NULL) == 0 && end > q->from_position && end <= q->to_position)
-        so_far.to_position = end - 1;
+    if (esdb_end_position(db, &end, NULL) == 0 && end > q->from_position) {
+        so_far.to_position = MIN(q->to_position, end - 1);
+        a->arrangement.context.around.to_position = end - 1;
+    }
     survey_events(&so_far, a);
     cmd_print_prepare_header();
     return read_events(db, &so_far, a);

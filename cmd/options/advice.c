@@ -154,8 +154,6 @@ static bool add_other_way(struct es_buffer *b, const char *word) {
         {"--stream --stream-id --stream-name --topic --category --prefix -s",
          "esdb-append esdb-read esdb-tail esdb-fold esdb-stream esdb-sub esdb-snapshot esdb-scavenge",
          "give the STREAM as an argument, without an option"},
-        {"-A -B -C --after-context --before-context --context", "esdb-read",
-         "for the lines around a match, use esdb-read STREAM -o data | grep -a -C 3 TEXT"},
         {"--list --streams --list-streams -L", "esdb-read", "use esdb-stream list"},
         {"--tail", "esdb-read",
          "for the last N events, use esdb-tail -n N --until-end STREAM, or --reverse -n N to get the newest first"},

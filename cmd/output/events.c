@@ -580,6 +580,37 @@ void cmd_print_event(struct cmd_out *out, const struct esdb_event *e) {
         print_line(out, e);
 }
 
+/* ---- context ---- */
+
+/* The event's own colours would end the dimming. A program of --jq must finish each part before the next begins. */
+static void print_dimmed(struct cmd_out *out, const struct esdb_event *e) {
+    cmd_print_flush(out);
+    cmd_out_color(out, CMD_DIM);
+    out->color = false;
+    cmd_print_event(out, e);
+    cmd_print_flush(out);
+    out->color = true;
+    cmd_out_color(out, CMD_PLAIN);
+}
+
+void cmd_print_in_context(struct cmd_out *out, const struct esdb_event *e, bool is_context, bool follows_gap) {
+    const struct cmd_row_style style = {is_context && out->color, follows_gap && out->terminal};
+
+    if (out->terminal && (format == FOR_PEOPLE || format == ES_OUTPUT_TABLE)) {
+        cmd_table_style_next_row(style);
+        cmd_print_event(out, e);
+        return;
+    }
+    if (style.follows_gap) {
+        cmd_print_flush(out);
+        cmd_out_text(out, CMD_GAP);
+    }
+    if (style.is_dim)
+        print_dimmed(out, e);
+    else
+        cmd_print_event(out, e);
+}
+
 /* ---- formatting in the threads that read ahead ---- */
 
 /* Many columns can make the output far larger than the events. A thread fills its buffer up to about this size, and leaves

@@ -25,6 +25,9 @@ void cmd_print_survey(const struct esdb_event *e);
 /* Prints one event according to --output, --fields, -0 and --color. */
 void cmd_print_event(struct cmd_out *out, const struct esdb_event *e);
 
+/* The same for a read with context. If there are colours, context is dimmed, and at a terminal a line marks a gap before the event. */
+void cmd_print_in_context(struct cmd_out *out, const struct esdb_event *e, bool is_context, bool follows_gap);
+
 /* Makes `time` the log's own time. The argument is borrowed. */
 struct es_log_time;
 void cmd_print_log_time(struct es_log_time *t);

@@ -30,6 +30,7 @@ static struct {
     bool is_begun;     /* the titles were printed, and the widths are fixed */
     struct cell titles[CMD_TABLE_COLUMNS_MAX];
     struct cell rows[KEPT_ROWS][CMD_TABLE_COLUMNS_MAX];
+    struct cmd_row_style styles[KEPT_ROWS];
     int row_count;
     size_t bytes;        /* of all cells so far */
     unsigned paged_from; /* cmd_pager_threshold() */
@@ -112,12 +113,16 @@ static unsigned print_cell(struct cmd_out *out, const struct cell *c, unsigned r
     return used;
 }
 
-static void print_row(struct cmd_out *out, const struct cell *cells) {
+static void print_row(struct cmd_out *out, const struct cell *cells, struct cmd_row_style style) {
     unsigned column = 0, begin = 0; /* current column; where the next cell should begin */
 
+    if (style.follows_gap)
+        cmd_out_text(out, CMD_GAP);
+    if (style.is_dim)
+        cmd_out_color(out, CMD_DIM);
     for (int i = 0; i < table.count; i++) {
         const struct cmd_table_column *k = &table.columns[i];
-        bool has_color = k->color != CMD_PLAIN && cells != table.titles;
+        bool has_color = k->color != CMD_PLAIN && !style.is_dim;
         unsigned used;
 
         if (has_color)
@@ -142,12 +147,12 @@ static void print_row(struct cmd_out *out, const struct cell *cells) {
         column += used;
     }
     cmd_out_add(out, &table.end, 1);
+    if (style.is_dim)
+        cmd_out_color(out, CMD_PLAIN);
 }
 
 static void print_titles(struct cmd_out *out) {
-    cmd_out_color(out, CMD_DIM);
-    print_row(out, table.titles);
-    cmd_out_color(out, CMD_PLAIN);
+    print_row(out, table.titles, (struct cmd_row_style){.is_dim = true});
     for (int i = 0; i < table.count; i++)
         free(table.titles[i].at);
 }
@@ -174,11 +179,15 @@ static void begin(struct cmd_out *out) {
     if (table.titles[0].at)
         print_titles(out);
     for (int r = 0; r < table.row_count; r++) {
-        print_row(out, table.rows[r]);
+        print_row(out, table.rows[r], table.styles[r]);
         for (int i = 0; i < table.count; i++)
             free(table.rows[r][i].at);
     }
     table.row_count = 0;
+}
+
+void cmd_table_style_next_row(struct cmd_row_style style) {
+    table.styles[table.row_count] = style;
 }
 
 void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, int count,
@@ -206,7 +215,7 @@ void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, 
             begin(out);
         return;
     }
-    print_row(out, row);
+    print_row(out, row, table.styles[0]);
     for (int i = 0; i < count; i++)
         free(row[i].at);
     table.row_count = 0;

@@ -21,4 +21,12 @@ struct cmd_table_column {
 void cmd_table_row(struct cmd_out *out, const struct cmd_table_column *columns, int count,
                    const struct esdb_text *texts, char end);
 
+/* Says how the next row looks. */
+struct cmd_row_style {
+    bool is_dim;
+    bool follows_gap; /* CMD_GAP stands in a line before it */
+};
+#define CMD_GAP "--\n"
+void cmd_table_style_next_row(struct cmd_row_style style);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "libcore/base/advice.h"
 #include "libcore/filter/native/logged_us.h"
+#include "libcore/ops/reader_checks.h"
 
 #define STEP_EVENTS 65536 /* between two pauses */
 
@@ -19,11 +20,15 @@ int cmd_reading_open(struct cmd_reading *r, struct cmd_sources *sources, const s
 
     if (rc == 0 && how->order.by_time)
         rc = cmd_timeline_init(&r->by_time, how->order, "ordering by time",
-                               es_spell_advice("--order position needs no such file", room), err);
+                               how->has_context ? NULL : es_spell_advice("--order position needs no such file", room),
+                               err);
+    if (rc == 0 && how->has_context)
+        rc = cmd_context_open(&how->context, sources, how->order, &r->context, err);
     return rc;
 }
 
 void cmd_reading_close(struct cmd_reading *r) {
+    cmd_context_close(r->context);
     cmd_timeline_release(&r->by_time);
     cmd_cursors_close(&r->cursors);
 }
@@ -34,7 +39,7 @@ static int collect_matches(struct cmd_reading *r, struct esdb_error *err) {
     int rc;
 
     while ((rc = cmd_cursors_next(&r->cursors, &e, err)) == 0) {
-        if ((rc = cmd_timeline_add(&r->by_time, &e, err)) != 0)
+        if ((rc = cmd_timeline_add(&r->by_time, &e, false, err)) != 0)
             return rc;
         if (++r->collected % STEP_EVENTS == 0)
             return ESDB_PAUSED;
@@ -54,6 +59,30 @@ static int next_match(struct cmd_reading *r, struct esdb_event *out, struct esdb
     return rc == 0 ? cmd_timeline_next(&r->by_time, out, err) : rc;
 }
 
+/* Returns 0 once the context has all matches. */
+static int pass_matches(struct cmd_reading *r, struct esdb_error *err) {
+    struct esdb_event e;
+    int rc;
+
+    while ((rc = next_match(r, &e, err)) == 0) {
+        if ((rc = cmd_context_add(r->context, &e, es_cursor_gave_notice(r->cursors.stored, &e), err)) != 0)
+            return rc;
+        if (++r->passed_to_context % STEP_EVENTS == 0)
+            return ESDB_PAUSED;
+    }
+    if (rc != ESDB_END)
+        return rc;
+    r->has_passed_all = true;
+    cmd_timeline_release(&r->by_time);
+    return 0;
+}
+
+static int next_with_context(struct cmd_reading *r, struct esdb_event *out, struct esdb_error *err) {
+    const int rc = r->has_passed_all ? 0 : pass_matches(r, err);
+
+    return rc == 0 ? cmd_context_next(r->context, out, err) : rc;
+}
+
 /* An event may have been erased while it was held back. ESDB_PAUSED: it is left out. */
 static int recheck(struct cmd_reading *r, const struct esdb_event *e, struct esdb_error *err) {
     const uint64_t logged_us = es_logged_us(e); /* looking for erasures may read other events */
@@ -64,7 +93,7 @@ static int recheck(struct cmd_reading *r, const struct esdb_event *e, struct esd
 }
 
 int cmd_reading_next(struct cmd_reading *r, struct esdb_event *out, struct esdb_error *err) {
-    const int rc = next_match(r, out, err);
+    const int rc = r->context ? next_with_context(r, out, err) : next_match(r, out, err);
 
     return rc == 0 && cmd_reading_holds_back(r) ? recheck(r, out, err) : rc;
 }

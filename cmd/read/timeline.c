@@ -9,7 +9,7 @@
 #include "libcore/filter/native/logged_us.h"
 
 enum { FIELDS, STREAM, TYPE, ID, DATA, METADATA, DATA_TYPE, METADATA_TYPE, TEXTS };
-enum { IS_BINARY = 1, IS_PARSED = 2 };
+enum { IS_BINARY = 1, IS_PARSED = 2, IS_CONTEXT = 4 };
 
 /* What a record has besides its key and texts. There is no padding, which would be written too. */
 struct fields {
@@ -34,9 +34,10 @@ static uint64_t in_direction(const struct cmd_timeline *t, uint64_t number) {
     return t->order.reverse ? UINT64_MAX - number : number;
 }
 
-int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, struct esdb_error *err) {
-    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e),
-                                  (e->binary ? IS_BINARY : 0) | (es_event_is_parsed(e) ? IS_PARSED : 0)};
+int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, bool is_context, struct esdb_error *err) {
+    const unsigned flags =
+        (e->binary ? IS_BINARY : 0) | (es_event_is_parsed(e) ? IS_PARSED : 0) | (is_context ? IS_CONTEXT : 0);
+    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e), flags};
     const uint64_t time_us = fields.logged_us > 0 ? fields.logged_us : e->epoch_us;
     const struct es_sort_key key = {t->order.by_time ? in_direction(t, time_us) : 0, in_direction(t, e->position)};
     const struct esdb_text texts[TEXTS] = {[FIELDS] = {(const char *)&fields, sizeof fields},
@@ -80,6 +81,7 @@ int cmd_timeline_next(struct cmd_timeline *t, struct esdb_event *out, struct esd
                                .binary = fields.flags & IS_BINARY};
     if (fields.flags & IS_PARSED)
         out->data_content_type.at = es_parsed_content_type;
+    t->is_context = fields.flags & IS_CONTEXT;
     es_logged_us_note(out, fields.logged_us);
     return 0;
 }

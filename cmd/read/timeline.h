@@ -17,6 +17,7 @@ struct cmd_timeline {
     struct cmd_order order;
     struct es_sorter *sorter; /* owned */
     bool has_given;           /* the sorter's first event was given, and may still be in use */
+    bool is_context;          /* it was added as such */
 };
 
 /* `purpose` and `advice` are as in struct es_sorter_options. These functions return 0 or -errno. */
@@ -25,7 +26,7 @@ int cmd_timeline_init(struct cmd_timeline *t, struct cmd_order order, const char
 void cmd_timeline_release(struct cmd_timeline *t);
 
 /* Copies an event, with the logged time that is noted for it (logged_us.h). Without one, it stands at the time of its append. */
-int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, struct esdb_error *err);
+int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, bool is_context, struct esdb_error *err);
 
 /* Call once, after the last event. A lack of room shows here at the latest. */
 int cmd_timeline_finish(struct cmd_timeline *t, struct esdb_error *err);

@@ -25,7 +25,7 @@ bool cmd_stream_was_absent(void) {
 }
 
 /* The answer of a route must fit the ETag that the server has made before it started the tool. */
-static void keep_to_tagged_version(struct esdb_query *q) {
+void cmd_keep_to_tagged_version(struct esdb_query *q) {
     const char *text = cmd_client_variable("VERSION");
     uint64_t version;
 
@@ -72,7 +72,7 @@ static int find_as_of(esdb *db, struct esdb_query *q) {
 }
 
 int cmd_select_as_of(esdb *db, struct esdb_query *q) {
-    keep_to_tagged_version(q);
+    cmd_keep_to_tagged_version(q);
 
     const int status = find_as_of(db, q);
 

@@ -8,6 +8,9 @@
  * exit status after a message. */
 int cmd_select_as_of(esdb *db, struct esdb_query *q);
 
+/* The second part of that, for another query of the same answer. */
+void cmd_keep_to_tagged_version(struct esdb_query *q);
+
 /* Returns whether a route has found its only stream missing. Then it counts as missing, even if it was created since. */
 bool cmd_stream_was_absent(void);
 

@@ -19,7 +19,7 @@ static esdb *db;
 static esdb_link *loaded;
 static char *text;
 
-static uint64_t start;
+static uint64_t start, first_version;
 static struct es_followed_link watch;
 static int stop_status;
 
@@ -63,6 +63,7 @@ void cmd_select_link(struct esdb_query *q, const char *name) {
         exit(cmd_finish(cmd_report(rc, &err)));
     esdb_link_query(loaded, &own);
     start = own.from_position;
+    first_version = own.from_version;
     watch = es_followed_link_of(name, loaded);
 }
 
@@ -101,6 +102,12 @@ int cmd_link_stop_status(void) {
 
 uint64_t cmd_within_link(uint64_t position) {
     return position > start ? position : start;
+}
+
+void cmd_keep_within_link(struct esdb_query *q) {
+    q->from_position = cmd_within_link(q->from_position);
+    if (q->from_version < first_version)
+        q->from_version = first_version;
 }
 
 int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, struct esdb_error *err) {

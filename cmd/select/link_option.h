@@ -25,6 +25,9 @@ int cmd_link_stop_status(void);
 /* Returns the position, or the start of the selected link if that is later. */
 uint64_t cmd_within_link(uint64_t position);
 
+/* Lets a query begin where the selected link does, if there is one. A token need not cover the copies of an earlier link. */
+void cmd_keep_within_link(struct esdb_query *q);
+
 /* es_find_from(), but not before the start of the selected link. */
 int cmd_find_from(esdb *store, const struct es_from *from, uint64_t *position, struct esdb_error *err);
 

@@ -139,6 +139,16 @@ void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t 
     es_put_end(b);
 }
 
+void es_log_time_put_unbounded(struct es_buffer *b, struct esdb_text json) {
+    static const char *const keys[] = {"paths", "format", "only"};
+    struct esdb_text value;
+    es_put_object(b, NULL);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (fmt_json_find(json, keys[i], &value))
+            es_put_json(b, keys[i], value);
+    es_put_end(b);
+}
+
 static bool take_bound(struct esdb_text json, const char *key, uint64_t *out) {
     struct esdb_text value;
     return fmt_json_find(json, key, &value) && es_digits_parse(value, out);

@@ -28,6 +28,9 @@ int es_log_time_check_format(struct esdb_text format, struct esdb_error *err);
 void es_log_time_put(struct es_buffer *b, const struct esdb_text *paths, size_t count, struct esdb_text format,
                      bool is_format_only, uint64_t since_us, uint64_t until_us);
 
+/* Writes a copy of such a value without its bounds. */
+void es_log_time_put_unbounded(struct es_buffer *b, struct esdb_text json);
+
 /* Compiles such a value, which is valid JSON without white space. Close *out. ESDB_EUSAGE, -ENOMEM. */
 int es_log_time_open(struct esdb_text json, struct es_log_time **out, struct esdb_error *err);
 void es_log_time_close(struct es_log_time *t); /* NULL is allowed */

@@ -18,6 +18,7 @@
 #include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/clock.h"
+#include "libcore/query/erasure_notice.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/schema/schema_compare.h"
@@ -106,6 +107,10 @@ int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_
 
 void es_fold_advise_options(esdb_fold *f) {
     f->advises_options = true;
+}
+
+bool es_cursor_gave_notice(const esdb_cursor *c, const struct esdb_event *e) {
+    return es_cursor_gives_notices(c) && es_is_notice_type(e->event_type);
 }
 
 /* ---- removed events ---- */

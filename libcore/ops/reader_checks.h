@@ -7,6 +7,9 @@
 /* Lets the warnings of a fold advise options of esdb-fold, which would be of no use to a program. */
 void es_fold_advise_options(esdb_fold *f);
 
+/* Returns whether an event from this cursor, or from archives that are merged with it, is the notice of an erasure. */
+bool es_cursor_gave_notice(const esdb_cursor *c, const struct esdb_event *e);
+
 /* ---- removed events ----
  *
  * A read lacks only those removed events of its range that could change its answer. None can once the events that it finds have

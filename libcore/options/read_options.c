@@ -30,6 +30,13 @@ const struct es_option es_read_range_options[] = {
     {0, "order", "WHAT", "time: by the time of --log-time, as is the default with it; position: as appended",
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "time: by the time of log-time; position (default): as appended",
      .other_names = "--chronological --timeline --no-sort --unsorted"},
+    {'A', "after-context", "N", "also print the N events that follow each match in its stream",
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "also the N events that follow each match in its stream"},
+    {'B', "before-context", "N", "also print the N events that precede each match in its stream",
+     .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "also the N events that precede each match in its stream"},
+    {'C', "context", "N", "both: N events before and after each match", .flags = ES_REMOTE | ES_BY_TOOL,
+     .rest_help = "also the N events before and after each match in its stream",
+     .other_names = "--around --surrounding"},
     {0},
 };
 

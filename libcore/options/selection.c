@@ -538,6 +538,22 @@ int es_match_keep_only_parse(struct es_pool *pool, struct esdb_text match, struc
     return rc != 0 ? rc : es_union_write(pool, &(struct es_union){.parse = given.parse}, out, NULL);
 }
 
+int es_match_keep_parse_and_time(struct es_pool *pool, struct esdb_text match, struct esdb_text *out) {
+    struct es_buffer unbounded = {0};
+    struct es_union given;
+    int rc = es_union_parse(pool, match, &given, NULL);
+
+    if (rc == 0 && given.log_time.at) {
+        es_log_time_put_unbounded(&unbounded, given.log_time);
+        rc = es_buffer_check(&unbounded);
+    }
+    if (rc == 0)
+        rc = es_union_write(pool, &(struct es_union){.parse = given.parse, .log_time = es_buffer_text(&unbounded)}, out,
+                            NULL);
+    es_buffer_release(&unbounded);
+    return rc;
+}
+
 int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err) {
     if (from->epoch_us > 0)
         return es_find_time(db, from->epoch_us, position, err);

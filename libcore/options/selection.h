@@ -107,6 +107,9 @@ void es_selection_release(struct es_selection *s);
 /* Writes into the pool what is left of a query's `match` without its filters: the pattern of --parse, if any. 0 or a code. */
 int es_match_keep_only_parse(struct es_pool *pool, struct esdb_text match, struct esdb_text *out);
 
+/* The same, but with the paths and the format of --log-time too. Its bounds are left out. */
+int es_match_keep_parse_and_time(struct es_pool *pool, struct esdb_text match, struct esdb_text *out);
+
 /* Finds the position that a beginning stands for now. 0 or a code. */
 int es_find_from(esdb *db, const struct es_from *from, uint64_t *position, struct esdb_error *err);
 

@@ -117,15 +117,10 @@ use_every_alias() {
     assert_output 0
 }
 
-@test "the advice for --exclude-type, -C, -n with --name, and a store as an operand works" {
+@test "the advice for --exclude-type, -n with --name, and a store as an operand works" {
     run -2 esdb-read web --exclude-type warn
     assert_output --partial 'use --select'
     assert_equal "$(esdb-read web --select '.event_type != "warn"' --count)" 2
-    printf '%s\n' a TEXT b | esdb-append -q --lines -t Line STREAM
-    for option in -A -B -C; do
-        run -2 esdb-read STREAM --grep TEXT ${option}3
-        assert_equal "$(eval "${lines[0]#*, use }" | xargs)" 'a TEXT b'
-    done
     run -2 esdb-tail web --name a -n 2
     assert_output --partial 'use --limit N'
     assert_equal "$(esdb-tail web --name a --limit 2 | wc -l)" 2
