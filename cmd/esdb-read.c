@@ -210,6 +210,7 @@ static void arrange(struct esdb_query *q, struct answer *a) {
         a->arrangement.context.around = cmd_context_query(q);
     order->reverse = q->flags & ESDB_REVERSE;
     order->limit = q->limit;
+    order->needs_no_ids = cmd_output_is_data() && !is_silent(a);
     order->by_time &= q->limit > 0;
     if (order->by_time) {
         q->flags &= ~(unsigned)ESDB_REVERSE;

@@ -77,6 +77,10 @@ bool cmd_output_is_raw(void) {
     return raw_strings;
 }
 
+bool cmd_output_is_data(void) {
+    return format == ES_OUTPUT_DATA;
+}
+
 bool cmd_output_is_plain(void) {
     return format == ES_OUTPUT_JSON && !has_fields;
 }

@@ -45,6 +45,7 @@ bool cmd_output_is_for_people(void);
 bool cmd_output_given(void);
 bool cmd_transform_wanted(void); /* --jq was given */
 bool cmd_output_is_raw(void);    /* -R */
+bool cmd_output_is_data(void);   /* --output data */
 
 /* Returns the program of --jq if it is native, for threads that run it ahead; otherwise NULL. It is never closed. */
 esdb_jq *cmd_native_transform(void);

@@ -12,8 +12,9 @@ enum { FIELDS, STREAM, TYPE, ID, DATA, METADATA, DATA_TYPE, METADATA_TYPE, TEXTS
 enum { IS_BINARY = 1, IS_PARSED = 2, IS_CONTEXT = 4 };
 
 /* What a record has besides its key and texts. There is no padding, which would be written too. */
-struct fields {
-    uint64_t version, epoch_us, logged_us, flags;
+struct __attribute__((packed)) fields {
+    uint64_t version, epoch_us, logged_us;
+    uint8_t flags;
 };
 
 int cmd_timeline_init(struct cmd_timeline *t, struct cmd_order order, const char *purpose, const char *advice,
@@ -37,13 +38,13 @@ static uint64_t in_direction(const struct cmd_timeline *t, uint64_t number) {
 int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, bool is_context, struct esdb_error *err) {
     const unsigned flags =
         (e->binary ? IS_BINARY : 0) | (es_event_is_parsed(e) ? IS_PARSED : 0) | (is_context ? IS_CONTEXT : 0);
-    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e), flags};
+    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e), (uint8_t)flags};
     const uint64_t time_us = fields.logged_us > 0 ? fields.logged_us : e->epoch_us;
     const struct es_sort_key key = {t->order.by_time ? in_direction(t, time_us) : 0, in_direction(t, e->position)};
     const struct esdb_text texts[TEXTS] = {[FIELDS] = {(const char *)&fields, sizeof fields},
                                            [STREAM] = e->stream_id,
                                            [TYPE] = e->event_type,
-                                           [ID] = e->event_id,
+                                           [ID] = t->order.needs_no_ids ? (struct esdb_text){0} : e->event_id,
                                            [DATA] = e->data,
                                            [METADATA] = e->metadata,
                                            [DATA_TYPE] = e->data_content_type,

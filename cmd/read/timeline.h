@@ -9,7 +9,8 @@
 struct cmd_order {
     bool by_time; /* otherwise by position */
     bool reverse;
-    uint64_t limit; /* only so many of the first events are kept; at least 1 */
+    uint64_t limit;    /* only so many of the first events are kept; at least 1 */
+    bool needs_no_ids; /* events lose them, which saves a tenth of the room for the lines of a log */
 };
 
 /* All zero: it can only be released. */
