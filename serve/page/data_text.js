@@ -29,12 +29,18 @@ export function dataText({data = '', data_base64}, most = Infinity) {
 
 export const onOneLine = text => text.replaceAll('\n', LINE_BREAK);
 
-// Returns the parameters that find a text as it was typed, and as what it stands for if it was copied from the page.
-// Only a regular expression, which is slower, can stand for a NUL or a byte that is not UTF-8.
-export function grepFor(search) {
+// Returns a text as it was typed, and what it stands for if it was copied from the page.
+function spellingsOf(search) {
   const copied = [decode(search, INVISIBLE_ESCAPES).replaceAll(LINE_BREAK, '\n'), decode(search, JSON_ESCAPES)];
-  const texts = [...new Set([search, ...copied])].filter(text => text.isWellFormed());
-  if (!texts.some(text => text.includes(NOT_UTF8) || text.includes('\0'))) return {grep: texts, 'ignore-case': true};
+  return [...new Set([search, ...copied])].filter(text => text.isWellFormed());
+}
+
+// Returns the parameters that find one text and leave out another. Either may be absent.
+// Only a regular expression, which is slower, can stand for a NUL or a byte that is not UTF-8.
+export function grepFor(sought, unwanted) {
+  const [grep, exclude] = [sought, unwanted].map(text => text ? spellingsOf(text) : undefined);
+  if (!grep && !exclude) return {};
+  if (![...grep ?? [], ...exclude ?? []].some(text => text.includes(NOT_UTF8) || text.includes('\0'))) return {grep, exclude, 'ignore-case': true};
   const patternOf = text => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\ufffd+/g, `${NOT_UTF8}+`).replaceAll('\0', '\\x00');
-  return {grep: texts.map(patternOf), 'ignore-case': true, 'extended-regexp': true};
+  return {grep: grep?.map(patternOf), exclude: exclude?.map(patternOf), 'ignore-case': true, 'extended-regexp': true};
 }

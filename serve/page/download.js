@@ -19,7 +19,7 @@ export function save(name, blob) {
 async function fetchAll(selection, form, signal, progress) {
   const extent = await locate(selection, signal);
   if (!extent) throw new Error('no events are selected');
-  const response = await request('events', {...extent.query, ...form}, signal);
+  const response = await request('events', {...extent.query, ...form, order: extent.query['log-time'] && 'time'}, signal);
   let bytes = 0;
   const counter = new TransformStream({transform(chunk, controller) {
     progress(bytes += chunk.length);

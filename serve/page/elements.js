@@ -34,6 +34,16 @@ export function address(view, parameters = {}) {
   return `#/${view}?${queryOf({...parameters, ...kept})}`.replace(/\?$/, '');
 }
 
+// The event that is sent to the window when the user asks for the current view again. Whatever was kept of earlier answers must go.
+export const RELOAD = 'reload';
+
+// Goes to an address, or reloads the view if it is there already. The order of the parameters does not matter.
+export function go(target) {
+  const sorted = hash => (hash || '#/events').split(/[?&]/).sort().join();
+  if (sorted(target) === sorted(location.hash)) dispatchEvent(new Event(RELOAD));
+  else location.hash = target;
+}
+
 export const link = (view, parameters, ...children) => el('a', {href: address(view, parameters)}, ...children);
 export const streamLink = name => el('a', {href: address('stream', {name}), title: visible(name)}, name);
 

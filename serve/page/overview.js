@@ -1,7 +1,7 @@
 // What a selection contains: how many events and when, its types and categories, and the values of one member.
 // Each part narrows the selection.
 import {chart} from './chart.js';
-import {address, count, el, fill, number, time, updateRows, visible} from './elements.js';
+import {RELOAD, address, count, el, fill, number, time, updateRows, visible} from './elements.js';
 import {ValueCounts, namesIn, valueText} from './members.js';
 import {escapePattern, token} from './requests.js';
 import {locate, withLoggedTimes} from './selection.js';
@@ -16,6 +16,7 @@ const KEEP_MS = 300000;
 
 // Counts that took a while are kept, for the way back from an event or a narrower selection. Not for long: they miss deletions.
 const kept = new Map();
+addEventListener(RELOAD, () => kept.clear());
 
 function keep(key, tally) {
   if (kept.get(key) === tally) return;

@@ -23,6 +23,8 @@
     X(json_text, js, SCRIPT)                \
     X(times, js, SCRIPT)                    \
     X(selection, js, SCRIPT)                \
+    X(timeline, js, SCRIPT)                 \
+    X(live, js, SCRIPT)                     \
     X(members, js, SCRIPT)                  \
     X(data_text, js, SCRIPT)                \
     X(warnings, js, SCRIPT)                 \

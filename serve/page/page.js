@@ -2,7 +2,7 @@
 //
 // A view is a function of its parameters and of a signal that is aborted when the user leaves it. It returns its elements at once
 // and fills them as answers come.
-import {address, fill, isList, keepLogTime} from './elements.js';
+import {RELOAD, address, fill, go, isList, keepLogTime} from './elements.js';
 import {reports, setToken, token} from './requests.js';
 import {TIME_ZONE} from './times.js';
 import {eventView} from './view_event.js';
@@ -10,7 +10,7 @@ import {eventsView, streamView} from './view_events.js';
 import {chooseStoreView, storeView} from './view_store.js';
 import {streamsView} from './view_streams.js';
 import {subscriptionView, subscriptionsView} from './view_subscriptions.js';
-import {newWarningList, withNameOfField} from './warnings.js';
+import {describeProblem, newWarningList} from './warnings.js';
 
 // name: [view, its tab]
 const VIEWS = new Map(Object.entries({
@@ -36,6 +36,12 @@ function showView() {
   scrollTo(0, 0);
 }
 
+for (const a of [...tabs, $('.brand')]) a.onclick = event => {
+  if (event.ctrlKey || event.metaKey || event.shiftKey) return; // it opens in another tab or window
+  event.preventDefault();
+  go(a.hash);
+};
+
 // ---- problems and the token ----
 
 function askForToken(reason) {
@@ -52,7 +58,7 @@ function useToken(text) {
 
 reports.addEventListener('recovered', () => { $('#problem').hidden = true; });
 reports.addEventListener('problem', ({detail: {problem, retries}}) => {
-  fill($('#problem'), withNameOfField(problem.message), retries && '. Trying again…');
+  fill($('#problem'), describeProblem(problem), retries && '. Trying again…');
   $('#problem').hidden = false;
   if (problem.status === 401) askForToken(`The server says: ${problem.message}`);
 });
@@ -124,6 +130,6 @@ if ((await fetch('id').catch(() => null))?.status === 404) {
   $('#open-token').hidden = true;
   $('main input').focus();
 } else {
-  addEventListener('hashchange', showView);
+  for (const name of ['hashchange', RELOAD]) addEventListener(name, showView);
   showView();
 }

@@ -5,7 +5,7 @@ import {faultOfNames, valueTest} from './members.js';
 import {getLines, readableStreams} from './requests.js';
 import {TIME_EXAMPLE, msOf, parseTime, timeRange, utcText} from './times.js';
 
-const FILTERS = ['name', 'search', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'no-archive', 'columns', 'by', 'no-warn'];
+const FILTERS = ['name', 'search', 'exclude', 'stream', 'category', 'type', 'where', 'since', 'before', 'log-time', 'value', 'no-archive', 'columns', 'by', 'no-warn'];
 const [WINDOW_MIN, WINDOW_MAX] = [20000, 500000]; // positions that one request searches
 
 // Returns the parameters that select events and members of their data, without those that say which page of them is shown.
@@ -27,17 +27,24 @@ export function timeOf(text) {
   return ms;
 }
 
+// As under Columns, a bare name is that of a member of the data. The order of a date may precede it.
+function fullPath(text) {
+  const [, order = '', path] = text.match(/^((?:DMY|MDY|YMD) )?(.*)$/s);
+  return /^\.?(data|metadata|epoch_us)($|[.[])/.test(path) ? text : `${order}data.${path.replace(/^\./, '')}`;
+}
+
 // A comma between quotes is a part of a name.
-const pathsIn = list => (list.match(/(?:"[^"]*"|[^,])+/g) ?? []).map(path => path.trim()).filter(Boolean);
+const pathsIn = list => (list.match(/(?:"[^"]*"|[^,])+/g) ?? []).map(path => path.trim()).filter(Boolean).map(fullPath);
 
 // Returns the parameters of the server in two parts: the scope, whose ends it finds at once, and the tests, which may take
 // a scan. A stream is named in a parameter: browsers would resolve the names "." and ".." in a path.
 //
-// Logged times are in no order, so their range is a test. It always has a beginning, because the server refuses an unused log-time.
+// Logged times are in no order, so their range is a test. It always has a beginning, so that counts leave out the events without a
+// time, as the list does.
 //
 // The tests skip events on which the user's condition fails, and the scope accepts that events were removed. warnings.js asks about
 // both, once for the whole selection; `unguardedSelect` is for that.
-export function selectionOf({name, search, stream, category, type, where, since, before, 'log-time': logTime = '', value, columns, by,
+export function selectionOf({name, search, exclude, stream, category, type, where, since, before, 'log-time': logTime = '', value, columns, by,
   'no-archive': noArchive, 'no-warn': accepted}) {
   const fault = faultOfNames(columns) || faultOfNames(by, 1);
   if (fault) throw new Error(fault);
@@ -52,7 +59,7 @@ export function selectionOf({name, search, stream, category, type, where, since,
   return {
     scope: {stream: name || stream || readableStreams(), literal: name && true, ...!logged && timeRange(begin, end),
       'no-archive': noArchive && true, 'no-warn': ['removed-events', accepted].filter(Boolean).join()},
-    tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...search && !condition && grepFor(search), ...logged},
+    tests: {type, where, match, select: selectWith(condition && `(${condition})?`), ...grepFor(!condition && search, exclude), ...logged},
     unguardedSelect: condition && selectWith(condition),
   };
 }
@@ -96,19 +103,10 @@ export async function withLoggedTimes(extent, signal) {
   return min ? {...extent, first: {...first, ms: Date.parse(min)}, last: {...last, ms: Date.parse(max)}} : undefined;
 }
 
-function firstAppendedSince({first, last, scope}, ms, signal) {
-  return ms <= first.ms ? first : ms <= last.ms && firstOf({...scope, since: utcText(ms)}, signal);
-}
-
-function firstLoggedSince({query}, ms, signal) {
-  const isAfterRange = query.until && ms > Date.parse(query.until);
-  return !isAfterRange && firstOf({...query, since: utcText(Math.max(ms, Date.parse(query.since)))}, signal);
-}
-
-// Returns the position at which a time begins in what locate() has found.
-export async function positionAt(extent, ms, signal) {
-  const found = await (extent.query['log-time'] ? firstLoggedSince : firstAppendedSince)(extent, ms, signal);
-  return found ? found.position : extent.last.position + 1;
+// Returns the position at which a time of the append begins in what locate() has found.
+export async function positionAt({first, last, scope}, ms, signal) {
+  const found = ms <= first.ms ? first : ms <= last.ms && await firstOf({...scope, since: utcText(ms)}, signal);
+  return found ? found.position : last.position + 1;
 }
 
 // Reads up to `limit` events between two positions, from one end. A search goes window by window, since the server would hold
@@ -123,8 +121,11 @@ export class Scan {
 
   get isAtEnd() { return this.low > this.high; }
 
+  // Where the next page begins, for its address.
+  get next() { return this.reverse ? this.high : this.low; }
+
   async read(signal, progress) {
-    const maySearchLong = ['select', 'grep', 'match', 'log-time'].some(name => this.query[name]) ||
+    const maySearchLong = ['select', 'grep', 'exclude', 'match'].some(name => this.query[name]) ||
       this.size > WINDOW_MIN && await needsArchives(this.query, signal) !== false;
     while (!this.isAtEnd && this.lines.length < this.limit) {
       const width = maySearchLong ? this.#window : Infinity, limit = this.limit - this.lines.length;

@@ -6,6 +6,7 @@ import {members, parseEvent, pretty, stringOf} from './json_text.js';
 import {getLines, getWhole, readableStreams, run} from './requests.js';
 import {Scan, filtersOf, locate, needsArchives, selectionOf} from './selection.js';
 import {task} from './task.js';
+import {LAST_PLACE, TimeScan, placeAt} from './timeline.js';
 
 const SHOWN_MAX = 50000; // characters of data or metadata
 const CAUSES_MAX = 20;
@@ -78,6 +79,16 @@ async function causesAndEffects(e, signal) {
   return [el('ol.links.card', rows), ...[...notes].map(note => el('p.quiet', note))];
 }
 
+// Returns the scan for the selected event before or after a position; undefined if nothing is selected.
+async function scanBeside(position, selection, reverse, signal) {
+  const extent = await locate(selection, signal), options = {reverse, limit: 1};
+  if (!extent) return undefined;
+  if (!extent.query['log-time'])
+    return new Scan(extent.query, ...reverse ? [extent.first.position, position - 1] : [position + 1, extent.last.position], options);
+  const place = await placeAt({...selection, scope: extent.scope}, position, null, signal) ?? LAST_PLACE;
+  return new TimeScan(extent.query, reverse ? place : {...place, position: Math.max(place.position, position + 1)}, options);
+}
+
 // Returns the buttons that lead to the previous and next event. That is looked for only on a click, since it may take a search.
 function steps(e, filters, lifetime) {
   const status = el('span.quiet', {ariaLive: 'polite'}), position = Number(e.position);
@@ -87,9 +98,7 @@ function steps(e, filters, lifetime) {
     looking?.abort();
     looking = new AbortController();
     fill(status, task(AbortSignal.any([lifetime, looking.signal]), 'Searching', async (signal, progress) => {
-      const extent = !scan && await locate(selectionOf(among), signal);
-      if (extent) scan = new Scan(extent.query, ...reverse ? [extent.first.position, position - 1] : [position + 1, extent.last.position],
-        {reverse, limit: 1});
+      scan ??= await scanBeside(position, selectionOf(among), reverse, signal);
       await scan?.read(signal, progress);
       if (scan?.lines[0]) location.hash = eventAddress(parseEvent(scan.lines[0]), filters);
       else fill(status, `There is no ${reverse ? 'earlier' : 'later'} one.`);
@@ -100,7 +109,19 @@ function steps(e, filters, lifetime) {
     el('button', {id: `next${id}`, onclick: () => step(among, false)}, 'Next →'));
   return el('p.toolbar', pair('', filters, Object.keys(filters).length > 0 ? 'In the selection' : 'In the store'),
     pair('-in-stream', {name: e.stream_id, 'no-archive': filters['no-archive']}, 'In its stream'),
-    link(filters.name ? 'stream' : 'events', {...filters, at: position}, 'Show in the list'), status);
+    link(filters.name ? 'stream' : 'events', {...filters, at: position}, 'Show in the list'),
+    link('stream', {name: e.stream_id, 'no-archive': filters['no-archive'], at: position}, 'Show the lines around it'), status);
+}
+
+// Returns an element that gets the time at which the event was logged.
+function loggedTime(e, {'log-time': logTime, 'no-archive': noArchive, 'no-warn': accepted}, lifetime) {
+  const shown = el('span', el('span.quiet', 'Loading…'));
+  run(lifetime, async signal => {
+    const selection = selectionOf({name: e.stream_id, 'log-time': logTime, 'no-archive': noArchive, 'no-warn': accepted});
+    const place = await placeAt(selection, e.position, e.position, signal);
+    fill(shown, place ? time(place.us) : el('span.quiet', 'none'));
+  }, {failed: () => fill(shown)});
+  return shown;
 }
 
 function details(line, filters, lifetime) {
@@ -116,7 +137,8 @@ function details(line, filters, lifetime) {
     steps(e, filters, lifetime),
     el('div.columns', el('section', dataSection(e), e.metadata && section('Metadata', e.metadata, jsonBox(e.metadata))),
       el('section', el('h2', 'Event'),
-        facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position], ['Time', time(e.epoch_us)],
+        facts([['Stream', streamLink(e.stream_id)], ['Version', e.version], ['Position', e.position],
+          ...filters['log-time'] ? [['Log time', loggedTime(e, filters, lifetime)], ['Appended', time(e.epoch_us)]] : [['Time', time(e.epoch_us)]],
           ['Id', el('code', e.event_id)], ['Correlation', sameAs('correlation_id')], ['Actor', sameAs('actor_id')]]),
         el('h2', 'Causes and effects'), links)),
   ];

@@ -1,24 +1,22 @@
 // The events of the store or of one stream, below an overview of them: the newest as they come, or a page of others.
 import {dataText, onOneLine} from './data_text.js';
 import {downloadButtons} from './download.js';
-import {address, count, el, eventAddress, fill, heading, link, state, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
+import {address, count, el, eventAddress, fill, heading, link, streamLink, table, time, tokenNote, typeBadge} from './elements.js';
 import {activeFilters, filterForm, isPosition, jumpForm, membersForm} from './filters.js';
 import {parseEvent} from './json_text.js';
 import {memberOf, namesIn, quotedNameIn, valueText} from './members.js';
 import {overview} from './overview.js';
-import {LINE_MAX, batches, getLines, readableStreams, run} from './requests.js';
+import {LINE_MAX, getLines, readableStreams, run} from './requests.js';
+import {liveControls} from './live.js';
 import {Scan, filtersOf, isCondition, locate, lowerAscii, needsArchives, positionAt, selectionOf, timeOf} from './selection.js';
 import {task} from './task.js';
-import {epochUsOf, shortText} from './times.js';
+import {FIRST_PLACE, LAST_PLACE, TimeScan, parsePlace, placeAt, placeText} from './timeline.js';
+import {epochUsOf, msOf, shortText} from './times.js';
 import {checkMembers, checkSelection, explainEmptySelection, showMessage} from './warnings.js';
 
 const ROWS = 100;
 const ROWS_AFTER = 10; // of those, from the target of a jump on
 const DATA_MAX = 200;  // characters in a row
-const DRAW_MS = 200;   // between updates of the table, however fast events come
-const HEARTBEAT_S = 10;
-const INCOMPLETE = 9;  // an exit status
-const LOGGED_FIELDS = 'position,stream_id,version,event_type,time,data'; // of a row that shows the logged time
 
 const positionOf = line => Number(parseEvent(line).position);
 
@@ -57,68 +55,6 @@ function eventRow(line, filters) {
 
 // ---- the newest events ----
 
-// Calls show() with the newest lines, first to last, once the answer has caught up and whenever more have come. Every connection
-// begins with the last events, so there is no backlog after a pause, and a restored store is simply shown as it is now.
-async function follow(query, signal, show) {
-  const silence = new AbortController();
-  let lines = [], caughtUp = false, drawing, watchdog;
-  const draw = () => {
-    drawing = null;
-    show(lines);
-  };
-  try {
-    for await (const batch of batches('events', {...query, follow: true, lines: ROWS, heartbeat: HEARTBEAT_S},
-      AbortSignal.any([signal, silence.signal]))) {
-      const events = batch.filter(line => !line.startsWith('{"heartbeat"')), first = !caughtUp;
-      clearTimeout(watchdog);
-      watchdog = setTimeout(() => silence.abort(), 3000 * HEARTBEAT_S);
-      lines = lines.concat(events).slice(-ROWS);
-      caughtUp ||= events.length < batch.length || lines.length === ROWS;
-      if (caughtUp && (first || events.length > 0)) drawing ??= setTimeout(draw, first ? 0 : DRAW_MS);
-    }
-    draw();
-  } finally {
-    clearTimeout(drawing);
-    clearTimeout(watchdog);
-  }
-}
-
-// Returns the status and the button that pauses. The second argument of show() says whether a connection has just begun.
-function liveControls(query, lifetime, show, failed) {
-  const status = el('span', {role: 'status'}), button = el('button', {id: 'pause', onclick: toggle});
-  let running = false, attempt;
-  function connect(signal, recovered) {
-    let live = false;
-    return follow(query, signal, lines => {
-      if (!live) {
-        recovered();
-        fill(status, state('good', 'Live'));
-      }
-      show(lines, !live);
-      live = true;
-    }).catch(problem => {
-      const isOvertaken = problem.status === 410 && problem.exit_status === INCOMPLETE; // by a scavenge; run() connects again
-      if (!isOvertaken) throw problem;
-    });
-  }
-  function toggle() {
-    attempt?.abort();
-    attempt = new AbortController();
-    running = !running;
-    fill(button, running ? 'Pause' : 'Resume');
-    fill(status, state('quiet', running ? 'Connecting' : 'Paused'));
-    if (running) run(AbortSignal.any([lifetime, attempt.signal]), connect, {again: true, failed(problem, retries) {
-      fill(status, retries ? state('warn', 'Reconnecting') : state('bad', 'Stopped'));
-      if (retries) return;
-      running = false;
-      fill(button, 'Resume');
-      failed();
-    }});
-  }
-  toggle();
-  return [status, button];
-}
-
 // A follower sees only the log. If the selection has archived events, this reads its newest events from position `low` on.
 // It calls show() with those found so far and whether that is all, and puts the control of its task into `place`.
 function readWithArchives(selection, low, place, lifetime, show, failed) {
@@ -140,10 +76,10 @@ function readWithArchives(selection, low, place, lifetime, show, failed) {
 
 function showNewest({selection, rows, summary, showLinks}, lifetime) {
   const place = el('span');
-  let loaded = false, followed, read, isWhole, reading;
+  let loaded = false, followed, read, isWhole, reading, lines = [];
   function draw(areFresh) {
     const byPosition = new Map([...read, ...followed].map(line => [positionOf(line), line]));
-    const lines = [...byPosition].sort(([a], [b]) => b - a).slice(0, ROWS).map(([, line]) => line);
+    lines = [...byPosition].sort(([a], [b]) => b - a).slice(0, ROWS).map(([, line]) => line);
     if (lines.length === 0 && !isWhole) return rows.show([], 'Nothing found so far.');
     rows.showLines(lines, {areFresh});
     showLinks({to: isWhole && lines.length === ROWS && positionOf(lines.at(-1)) - 1});
@@ -159,12 +95,13 @@ function showNewest({selection, rows, summary, showLinks}, lifetime) {
       draw(false);
     }, (_, retries) => retries || rows.showFailure());
   }
-  return [...liveControls({...selection.scope, ...selection.tests}, lifetime, (lines, hasBegun) => {
-    followed = lines;
+  function show(newest, hasBegun) {
+    followed = newest;
     if (hasBegun) begin();
     draw(loaded);
     loaded = true;
-  }, () => loaded || rows.showFailure()), place];
+  }
+  return [...liveControls(selection, lifetime, {count: ROWS, show, shown: () => lines, failed: () => loaded || rows.showFailure()}), place];
 }
 
 // ---- a page of events ----
@@ -182,14 +119,28 @@ async function divide({at, from, to}, extent, signal) {
 }
 
 async function scansFor(parameters, extent, signal) {
-  const [position, limit] = await divide(parameters, extent, signal), {first, last} = extent;
-  const query = {...extent.query, fields: extent.query['log-time'] && LOGGED_FIELDS};
+  const [position, limit] = await divide(parameters, extent, signal), {first, last, query} = extent;
   const middle = Math.max(first.position, Math.min(position, last.position + 1));
   return {newer: new Scan(query, middle, last.position, {limit}),
     older: new Scan(query, first.position, middle - 1, {limit: ROWS - limit, reverse: true})};
 }
 
+// The same as divide(), in the order of logged times. A position stands for the place of its event.
+async function divideByTime({at, from, to}, selection, signal) {
+  const placeIn = async (text, offset = 0) => parsePlace(text) ?? await placeAt(selection, positionIn(text) + offset, null, signal) ?? LAST_PLACE;
+  if (at) return [isPosition(at) ? await placeIn(at) : {us: BigInt(Math.max(timeOf(at), 0)) * 1000n, position: 0}, ROWS_AFTER];
+  if (from) return [await placeIn(from), ROWS];
+  return [to ? await placeIn(to, 1) : LAST_PLACE, 0];
+}
+
+async function timeScansFor(parameters, selection, {scope, query}, signal) {
+  const [place, limit] = await divideByTime(parameters, {...selection, scope}, signal);
+  return {newer: new TimeScan(query, place, {limit}), older: new TimeScan(query, place, {limit: ROWS - limit, reverse: true})};
+}
+
 function describePage({at, from, to}, marked) {
+  const place = !at && parsePlace(from || to || '');
+  if (place) return place.us > 0 && `${from ? 'from' : 'up to'} ${shortText(msOf(place.us))}`;
   if (!at) return from ? `from position ${from}` : to && `up to position ${to}`;
   if (!isPosition(at)) return `around ${shortText(timeOf(at))}`;
   return marked && positionOf(marked) === Number(at) ? `at position ${at}` : `near position ${at}, which is not among them`;
@@ -201,7 +152,7 @@ function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
   let scans;
   async function load(signal, progress) {
     const extent = !scans && await locate(selection, signal);
-    if (extent) scans = await scansFor(parameters, extent, signal);
+    if (extent) scans = await (extent.query['log-time'] ? timeScansFor(parameters, selection, extent, signal) : scansFor(parameters, extent, signal));
     if (!scans) {
       rows.showLines([]);
       summary.update([]);
@@ -216,10 +167,10 @@ function showPage({parameters, selection, rows, summary, showLinks}, lifetime) {
     const marked = parameters.at && (newer.lines[0] ?? older.lines[0]);
     rows.showLines(lines(), {marked});
     fill(note, describePage(parameters, marked));
-    showLinks({from: !newer.isAtEnd && newer.low, to: !older.isAtEnd && older.high});
+    showLinks({from: !newer.isAtEnd && newer.next, to: !older.isAtEnd && older.next});
     summary.update(newer.isAtEnd && older.isAtEnd ? lines() : undefined);
   }
-  return [note, task(lifetime, parameters.search ? 'Searching' : 'Reading', load, {failed: (_, retries) => retries || rows.showFailure()})];
+  return [note, task(lifetime, parameters.search || parameters.exclude ? 'Searching' : 'Reading', load, {failed: (_, retries) => retries || rows.showFailure()})];
 }
 
 // ---- the views ----
@@ -272,16 +223,16 @@ function list(view, parameters, lifetime, top, changed = () => {}) {
     changed();
   });
   const links = el('p.buttons'), page = (place, text) => link(view, {...filters, ...place}, text);
-  const isLive = !['at', 'from', 'to', 'search', 'value', 'since', 'before', 'log-time'].some(name => parameters[name]);
+  const isLive = !['at', 'from', 'to', 'search', 'exclude', 'value', 'since', 'before', 'log-time'].some(name => parameters[name]);
   const isPaged = ['at', 'from', 'to'].some(name => parameters[name]);
 
   // `from` and `to` are where the next newer and older pages begin, or false.
   function showLinks({from = false, to}) {
-    const [hasNewer, hasOlder] = [from !== false, to !== false && to >= 0];
+    const [hasNewer, hasOlder] = [from !== false, to !== false && to !== -1];
     fill(links, hasNewer && page({from}, '← Newer events'), hasOlder && page({to}, 'Older events →'));
     oldest.hidden = !hasOlder;
   }
-  const oldest = Object.assign(page({from: 0}, 'Oldest'), {hidden: true});
+  const oldest = Object.assign(page({from: selection.tests['log-time'] ? placeText(FIRST_PLACE) : 0}, 'Oldest'), {hidden: true});
   top.append(...(isLive ? showNewest : showPage)({parameters, selection, rows, summary, showLinks}, lifetime));
   const toolbar = el('div.toolbar', jumpForm(view, filters), isPaged && page({}, 'Newest'), oldest, membersForm(view, parameters),
     downloadButtons(selection, namesIn(filters.columns)));

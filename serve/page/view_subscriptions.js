@@ -4,6 +4,10 @@ import {members} from './json_text.js';
 import {getLines, getWhole, run} from './requests.js';
 
 const PARKED_MAX = 200;
+const PARK_MODES = {
+  event: 'event: after its last retry, an event is parked', stream: 'stream: a parked event holds back the rest of its stream',
+  stop: 'stop: after the last retry of an event, the consumer stops',
+};
 
 const holderOf = s => s.held ? state('good', s.holder ? `${s.holder.host}, process ${s.holder.pid}` : 'running') : state('quiet', 'not running');
 const lagOf = s => s.lag > 0 ? el('b', number(s.lag)) : el('span.quiet', 0);
@@ -46,7 +50,7 @@ function describe(line) {
   return facts([['Consumer', holderOf(s)], ...failingFacts(s.failing), ['Selects', el('code', members(line).get('selector'))],
     ['Checkpoint', `${s.checkpoint} of ${s.head}`], ['Lag', lagOf(s)], ['Behind by', behind(s) || null],
     ['Delivered', number(s.delivered)], ['Retried', number(s.retried)],
-    ['Parked', number(s.parked)], ['Created', time(s.created_us)], ['Last saved', time(s.saved_us)]]);
+    ['Park mode', PARK_MODES[s.park ?? 'event']], ['Parked', number(s.parked)], ['Created', time(s.created_us)], ['Last saved', time(s.saved_us)]]);
 }
 
 export function subscriptionView({name = ''}, lifetime) {

@@ -7,11 +7,10 @@ import {task} from './task.js';
 const LABEL = /^(hint|warning): /;
 const REMOVED = /( \([^()]*\))? \[removed-events\]$/; // with its advice, which names options
 const LOG_TIME_ADVICE = /(?<=; for [\w ]+, )[\w ]+ (log-time=[^\s,]+)/; // see cmd/select/time_hints.c
-const TYPE_ADVICE = /(?<=; to select by type, )use type=.*$/; // see cmd/select/misspelt.c
-const FAILURE_ADVICE = /add no-warn=([a-z,-]+)$/; // see libcore/base/warning.c
+const FAILURE_ADVICE = /; to accept it even so, add no-warn=([a-z,-]+)$/; // see libcore/base/warning.c
 const INVALID_INPUT = 8, INCOMPLETE = 9; // exit statuses
 
-let list, rows, addressWith;
+let list, rows, addressWith, accepted;
 
 // Returns an empty list, which replaces that of the previous view.
 export function newWarningList() {
@@ -19,16 +18,57 @@ export function newWarningList() {
   return list;
 }
 
-export const withNameOfField = text => text.replace(/^-*log-time: /, 'Log time: ');
+// ---- the server's words, which are about options and parameters, in those of the page ----
 
-// The page has a field in place of the server's parameter. Other options for logged times exist only in the tools.
+const FIELDS = {
+  select: 'Search', grep: 'Search', exclude: 'Exclude', type: 'Type', where: 'Metadata', since: 'From', until: 'Before',
+  'log-time': 'Log time', 'no-archive': 'Leave out archives', fields: 'Columns', 'count-by': 'Count by',
+};
+const fromShellWord = word => word.replace(/^'(.*)'$/s, '$1').replaceAll("'\\''", "'");
+
+// What is found, and what takes its place. The first rows are for single messages, the last for any. A message ends with its name.
+const REWORDINGS = [
+  [FAILURE_ADVICE, ''],
+  [/(?<=; to select by type, )use type=.*$/, 'enter it under Type'],
+  [/^select expression(?=, )/, 'Search'],
+  [/^until (?=is )/, 'the end of the range '],
+  [/^since (?=is )/, 'the beginning of the range '],
+  [/use --select (.*?)(?=( \[[a-z-]+\])?$)/, (_, word) => `search for ${fromShellWord(word)}`],
+  [/as in --log-time '([^']*)'/, 'as in $1 under Log time'],
+  [/if it comes from --arg, use --argjson; otherwise |use --argjson instead of --arg, and |, or use --argjson instead of --arg/, ''],
+  [/, or describe its time with log-time-format/, '; for other forms of time, use esdb-read'],
+  [/; [^;]*(log-time-format|log-time-only).*?(?=( \[[a-z-]+\])?$)/, '; esdb-read can be told the form of the times'],
+  [/; [^;]*(repeat the option|--type .* --type |--arg |--parse |--min |order=position)[^;]*?(?=( \[[a-z-]+\])?$)/, ''],
+  [/^(select|grep|exclude|type|where|since|until|fields|count-by)(?=: )/, name => FIELDS[name]],
+  [/(?<![^ (])(?:--([a-z-]+)|(log-time|no-archive))(?![\w=-])/g, (whole, option, parameter) => FIELDS[option ?? parameter] ?? whole],
+];
+const reworded = text => REWORDINGS.reduce((result, [found, words]) => result.replace(found, words), text);
+
+// Advice to set the Log time becomes a link.
 function inWordsOfPage(text) {
   const advice = text.match(LOG_TIME_ADVICE);
-  if (!advice) return [withNameOfField(text).replace(TYPE_ADVICE, 'enter it under Type'), /--log-time-/.test(text) && ' These are options of esdb-read.'];
+  if (!advice) return [reworded(text)];
   const paths = new URLSearchParams(advice[1]).getAll('log-time').join(', ');
-  return [text.slice(0, advice.index).replace(/^until /, 'the end of the range '), 'set Log time to ',
+  return [reworded(text.slice(0, advice.index)), 'set Log time to ',
     addressWith ? el('a', {href: addressWith({'log-time': paths})}, paths) : paths, text.slice(advice.index + advice[0].length)];
 }
+
+// Returns the address of the list that accepts the failures for which the server has refused an answer, if there is one.
+function addressAccepting(problem) {
+  const failures = problem?.exit_status === INCOMPLETE && problem.message.match(FAILURE_ADVICE)?.[1];
+  return failures && addressWith?.({'no-warn': `${accepted},${failures}`});
+}
+
+const acceptingLink = href => [' ', el('a', {href}, 'Show the events even so')];
+
+// Returns the text of a problem, and the link that accepts it.
+export function describeProblem(problem) {
+  const accepting = addressAccepting(problem);
+  const lines = problem.message.split('\n').map((line, i) => [i > 0 && '\n', ...inWordsOfPage(line.replace(LABEL, ''))]);
+  return [...lines.flat(), ...accepting ? acceptingLink(accepting) : []];
+}
+
+// ---- showing messages ----
 
 // A selection is read in parts, which repeat a message with other numbers and examples. The first one stays, until one is
 // about the whole.
@@ -39,7 +79,7 @@ export function showMessage(line, {isOfWhole = false, accepting} = {}) {
   if (!rows.has(key)) rows.set(key, list.appendChild(el('p.card')));
   fill(rows.get(key), label === 'hint' ? el('b', 'Hint: ') : el('b.warn', 'Warning: '),
     inWordsOfPage(line.replace(LABEL, '').replace(REMOVED, '. ')),
-    accepting && [' ', el('a', {href: accepting}, 'Show the events even so')]);
+    accepting && acceptingLink(accepting));
 }
 
 reports.addEventListener('messages', ({detail: {text, parameters}}) => {
@@ -68,10 +108,9 @@ function checkStart(scope, {type, 'log-time': logTime, since = scope.since, unti
 }
 
 // Shows the failures for which the server has refused an answer, with a link that accepts them.
-function offerToAccept(problem, scope) {
-  const failures = problem?.exit_status === INCOMPLETE && problem.message.match(FAILURE_ADVICE)?.[1];
-  if (!failures) return;
-  const accepting = addressWith({'no-warn': `${scope['no-warn']},${failures}`});
+function offerToAccept(problem) {
+  const accepting = addressAccepting(problem);
+  if (!accepting) return;
   for (const line of problem.message.split('\n')) showMessage(line, {isOfWhole: true, accepting});
 }
 
@@ -82,13 +121,13 @@ function offerToAccept(problem, scope) {
 // Returns the control of that task, if there is one.
 export function checkSelection({scope, tests, unguardedSelect}, addressOf, lifetime) {
   const query = {...scope, ...tests, select: unguardedSelect || tests.select};
-  addressWith = addressOf;
+  [addressWith, accepted] = [addressOf, scope['no-warn']];
   run(lifetime, signal => ask({...askingForHints(query), limit: 0, 'count-by': 'hour', 'no-warn': null}, signal));
   checkStart(scope, tests, lifetime);
   return unguardedSelect && task(lifetime, 'Checking the condition', async signal => {
     const problem = await ask({...query, count: true}, signal);
     const mayHideFailure = problem?.exit_status === INVALID_INPUT && /^warning: /m.test(problem.message);
-    offerToAccept(mayHideFailure ? await ask({...scope, ...tests, count: true}, signal) : problem, scope);
+    offerToAccept(mayHideFailure ? await ask({...scope, ...tests, count: true}, signal) : problem);
     if (problem?.exit_status !== INVALID_INPUT || !problem.output) return; // without a count, the condition has not run at all
     const reasons = problem.message.split('\n').filter(line => !LABEL.test(line)).map(line => line.replace(/^-*select: /, ''));
     showMessage(`warning: events that the condition cannot test are left out: ${reasons.join('; ')}`);
@@ -102,6 +141,6 @@ export function explainEmptySelection({scope, tests, unguardedSelect}, lifetime)
 }
 
 export function checkMembers({scope}, names, lifetime) {
-  const fields = names.map(name => `data.${name}`).join();
+  const fields = [...new Set(names)].map(name => `data.${name}`).join();
   if (fields) run(lifetime, signal => ask({...askingForHints(scope), fields, limit: 0}, signal));
 }

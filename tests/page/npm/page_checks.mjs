@@ -359,10 +359,14 @@ test('subscriptions show their lag and their parked events', async t => {
     'sh', '-c', 'echo "<i>sold out" >&2; exit 3']), {status: 123});
   await page.goto(url + '#/subscription?name=stock');
   await page.shows(column(4), /exit status 3.*<i>sold out/);
+  await page.shows('dl', /Park modeevent: /);
   assert.deepEqual(await onPhone(page), ['Position', 'Reason']);
   assert.throws(() => tool('tail', ['-S', shop, '--name', 'held', 'stock', '--once', '--backoff', '1ms', '--exec', '--', 'false']), {status: 123});
   await page.goto(url + '#/subscription?name=held');
   await page.shows('dl', /at least 6 attempts.*exit status 1.*echo nack/s);
+  tool('tail', ['-S', shop, '--name', 'ordered', 'stock', '--once', '--park', 'stream', '--exec', '--', 'true']);
+  await page.goto(url + '#/subscription?name=ordered');
+  await page.shows('dl', /Park modestream: /);
 });
 
 test('a token is asked for, stays out of URLs, limits what is shown, and ends when it is revoked', async t => {
@@ -546,9 +550,111 @@ test('the hint about an imported log sets Log time, which the list, the chart, r
   assert.deepEqual(await page.texts('main img'), []);
   await page.enter('[name=log-time]', '.data.absent');
   await page.shows(`${WARNINGS}, .empty`, /^Warning: Log time: none of the events has a readable time.*\nThe events could not be read\.$/);
-  await page.enter('[name=log-time]', 'absent');
+  await page.enter('[name=log-time]', 'a + b');
   await page.shows('#problem', /^Log time: the path/);
   await page.shoot('bad-log-time');
+});
+
+test('with Log time, pages and steps follow the time, give each event once, and share one scan', async t => {
+  const lines = Array.from({length: 1250}, (_, position) => ({position, ms: Date.UTC(2024, 2, 5) + random(40) * 1000}));
+  const store = newStore('timeline', lines.map(({position, ms}) =>
+    event(position < 600 ? 'log-a' : 'log-b', 'Line', {data: {time: new Date(ms).toISOString()}})));
+  const ordered = lines.toSorted((a, b) => a.ms - b.ms), positions = ordered.map(line => String(line.position));
+  const {url} = await serve(t, ['-S', store]), page = await open(t, eventsAt(url, {'log-time': 'time'}));
+  const turn = text => page.getByRole('link', {name: text}).dispatchEvent('click');
+  const scans = () => page.urls.filter(u => u.includes('order=time')).length;
+  for (let end = positions.length; end > 0; end -= 100) {
+    await page.shows(POSITIONS, positions.slice(Math.max(end - 100, 0), end).reverse());
+    if (end > 100) await turn('Older events');
+  }
+  await page.shows('.buttons a', ['← Newer events']);
+  assert.equal(scans(), 2);
+  await turn('Newer events');
+  await page.shows(POSITIONS, positions.slice(50, 150).reverse());
+  await turn('Oldest');
+  await page.shows(POSITIONS, positions.slice(0, 100).reverse());
+  await page.shows('.buttons a', ['← Newer events']);
+  assert.deepEqual((await page.download('.download button', 1)).trim().split('\n').map(line => String(JSON.parse(line).position)), positions);
+
+  const shownPosition = 'main dd:nth-of-type(3)';
+  await page.activate('tbody td:first-child a');
+  await page.shows(shownPosition, [positions[99]]);
+  await page.shows('dt', /Log time\nAppended/);
+  await eventually(() => page.$eval('dd time', time => time.dateTime), new Date(ordered[99].ms).toISOString());
+  for (const [key, i] of [['l', 100], ['l', 101], ['h', 100]]) {
+    await page.keyboard.press(key);
+    await page.shows(shownPosition, [positions[i]]);
+  }
+  await turn('Show in the list');
+  await page.shows(POSITIONS, positions.slice(10, 110).reverse());
+  await page.shows('[aria-current=true] td:first-child', [positions[100]]);
+});
+
+test('a text can be excluded, and an event leads to the lines around it', async t => {
+  const store = newStore('around', ['GET /cart', 'other', 'GET /Health', 'failed', 'GET /pay'].map(data =>
+    event(data === 'other' ? 'db' : 'web', 'Line', {data})));
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url);
+  await page.enter('[name=exclude]', 'health');
+  await page.shows(`.total, ${POSITIONS}`, ['4 events', '4', '3', '1', '0']);
+  await page.enter('[name=search]', 'get');
+  await page.shows(`.active .chip span, ${POSITIONS}`, ['Search: get', 'Exclude: health', '4', '0']);
+  await page.activate('tbody td:first-child a');
+  await page.getByRole('link', {name: 'Show the lines around it'}).dispatchEvent('click');
+  await page.shows(`h1, ${POSITIONS}`, ['web', '4', '3', '2', '0']);
+  await page.shows('[aria-current=true] td:first-child', ['4']);
+});
+
+test('asking again gives a new answer, and each form takes along what was typed in the others', async t => {
+  const store = newStore('again', [event('a', 'Failed', {data: {status: 500}})]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, eventsAt(url, {type: 'Failed', search: '500'}));
+  await page.shows(`.total, ${POSITIONS}`, ['1 event', '0']);
+  append(store, [event('a', 'Failed', {data: {status: 500}})]);
+  await page.activate('.of-events button');
+  await page.shows(`.total, ${POSITIONS}`, ['2 events', '1', '0']);
+  await page.activate('nav a', 1);
+  await page.shows(column(1), ['a']);
+  append(store, [event('b', 'Served', {data: {status: 200}})]);
+  await page.activate('nav a', 1);
+  await page.shows(column(1), ['a', 'b']);
+
+  await page.activate('nav a');
+  await page.fill('[name=type]', 'Served');
+  await page.fill('[name=columns]', 'status, stauts');
+  await page.enter('[name=by]', 'status');
+  await page.shows('.active .chip span, .values .chip', ['Type: Served', '200 1']);
+  await page.shows(WARNINGS, /has \.data\.stauts; did you mean/);
+});
+
+test('a live list loses erased events and deleted streams, archived ones too', async t => {
+  const store = newStore('shrinking', ['old', 'a', 'a', 'b', 'c'].map((stream, i) => event(stream, 'T', {event_id: `e${i}`})));
+  scavenge(store, 'old', '1', '--archive');
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url);
+  await page.shows(POSITIONS, ['4', '3', '2', '1', '0']);
+  tool('scavenge', ['-q', '-S', store, '--no-require-snapshot', '--erase', 'e2']);
+  await page.shows(POSITIONS, ['4', '3', '1', '0']);
+  tool('stream', ['delete', '-S', store, 'b']);
+  await page.shows(POSITIONS, ['4', '1', '0']);
+  tool('stream', ['delete', '-S', store, 'old']);
+  await page.shows(`#problem:not([hidden]), [role=status], ${POSITIONS}`, ['Live', '4', '1']);
+});
+
+test('messages name the fields of the page, and no options', async t => {
+  const store = newStore('worded', [event('web', 'Request', {data: {status: '200', user: 'ann', at: '2024-03-05T10:00:00Z'}}),
+    event('app', 'Line', {data: '2024-03-05 10:30:00 PM: suspend entry'}), event('dates', 'Line', {data: '05/03/2024 10:00:00 up'})]);
+  const {url} = await serve(t, ['-S', store]), page = await open(t, url + '#/streams'), MESSAGES = `${WARNINGS}, #problem:not([hidden])`;
+  for (const [filters, words] of [
+    [{where: 'user=ann'}, /Metadata looks only at the metadata; for the data, search for \.data\.user\? \| tostring == "ann"/],
+    [{where: 'data.user=ann'}, /Metadata /], [{where: 'user'}, /Metadata: /], [{search: '.data.status >= 500'}, /text-order/],
+    [{search: '.data.status == 200'}, /quotes/], [{search: '.data.status >'}, /^Search, character/], [{type: 'Request,Line'}, /no event has the type Request,Line/],
+    [{search: '.data.user == $ENV.USER'}, /environment/], [{'log-time': 'absent'}, /Log time: none of the events/],
+    [{stream: 'dates', 'log-time': '.data'}, /Log time needs the order/], [{stream: 'app', 'log-time': '.data'}, /esdb-read can be told[^]*even so/],
+  ]) {
+    await page.goto(eventsAt(url, {stream: 'web', ...filters}));
+    await page.shows(MESSAGES, words);
+    assert.doesNotMatch((await page.texts(MESSAGES)).join('\n'), /--[a-z]|log-time|no-warn/);
+  }
+  await page.activate('#problem a');
+  await page.shows(`#problem:not([hidden]), ${POSITIONS}`, ['1']);
 });
 
 test('Log time is kept from one view to the next, until the user removes it', async t => {
