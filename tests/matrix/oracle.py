@@ -45,6 +45,13 @@ def judge_import(importer, disturbance):
     return wrong
 
 
+def judge_timeline(shown, selected, newest, is_one_stream):
+    """Order and context show all that a plain read shows of the streams with new events, and nothing else."""
+    streams = {stream_of(i) for i in newest if i in selected}
+    expected = [i for i in selected if stream_of(i) in streams or (is_one_stream and streams)]
+    return [] if shown == expected else [f'guarantees 7 and 9: a timeline with context has {shown}, not {expected}']
+
+
 def judge(consumer, disturbance, wanted, before, was_held):
     """Returns what is wrong. wanted: the selected events that it lacked when the round began, in order. before: what it had got
     when the disturbance began. was_held: it got nothing while that lasted."""

@@ -232,6 +232,12 @@ class World:
             return self.read('--link', 'feed')
         return [event_id for event_id in self.read('--all') if event_id.startswith('pub-')]
 
+    def timeline_up_to(self, ids):
+        """What an ordered read shows of the streams of these events, if it finds all others only as their context."""
+        streams = ['--link', 'feed'] if 'link' in self.selection else ['--all']
+        return self.read(*streams, '--log-time', '.epoch_us', *(f'--grep=text of {i}.' for i in ids), '--exclude', 'text of secret-',
+                         '--before-context', '1000000')
+
     def end_position(self):
         return json.loads(self.run('esdb-read', '--all', '--system', '-r', '-n', '1').stdout)['position'] + 1
 
