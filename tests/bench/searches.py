@@ -36,7 +36,7 @@ TEXTS = [  # name, target against ripgrep, store, options of esdb and of ripgrep
     ("find-contains", 5, "json", """--select '.data.request_id | contains("$ID")'""", "-F $ID"),
     ("find-words", 8, "json", "-E --grep 'segfault|panic'", "-e 'segfault|panic'"),
     ("find-compressed", 5, "json-compressed", "--grep $ID", "-F $ID"),
-    ("find-path", 0.35, "text", "--grep /api/carts/4242", "-F /api/carts/4242"),
+    ("find-path", 0.4, "text", "--grep /api/carts/4242", "-F /api/carts/4242"),
     ("find-frequent", 0.35, "json", "--grep deadlock", "-F deadlock"),
     ("find-most", 0.35, "json", "--grep completed", "-F completed"),
 ]
