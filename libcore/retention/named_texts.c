@@ -16,7 +16,7 @@ static int add(struct es_named_texts *n, struct esdb_text text) {
 
 /* Types are not personal, and the other operators name values that the events need not have. */
 static bool is_left_out(struct esdb_text key) {
-    static const char *const keys[] = {"event_type", "types", "$ne", "$gt", "$gte", "$lt", "$lte"};
+    static const char *const keys[] = {"event_type", "types", "$exclude", "$ne", "$gt", "$gte", "$lt", "$lte"};
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (fmt_json_string_equal(key, fmt_text(keys[i])))
             return true;
