@@ -2,11 +2,35 @@
 # A search skims the events that it cannot want. Its answers stay the same.
 load ../lib/load
 
-@test "random searches give the answers of a reader that does not skim" {
+# The C library, which esdb asks about AVX2, reports this level of the processor only with it.
+sees_avx2() {
+    env "$@" ld.so --help | grep -q 'x86-64-v3 (supported'
+}
+
+@test "random searches give the same answers with AVX2 and without it, when nothing is skimmed" {
+    sees_avx2 || skip 'this processor never skims'
+    run ! sees_avx2 GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2
     local events=30000
     [ -z "${SANITIZE:-}" ] || events=2000 # the tiny sizes make up for it
     "$REPO/tests/read/compare_searches.py" --searches 100 --events "$events" \
         --tested "$BUILD_DIR/bin/esdb-read" --reference "$BUILD_DIR/bin/esdb-read"
+}
+
+@test "searches of a long log find what jq finds, however the text is escaped" {
+    new_store store
+    awk 'BEGIN { split("a/b a\\/b \\u0061/b A/B a/bc b/a", texts); for (i = 0; i < 30000; i++)
+        printf "{\"n\":%d,\"path\":\"%s\",\"rest\":\"%0300d\"}\n", i, i % 97 ? "c/d" : texts[i / 97 % 6 + 1], i }' >log
+    esdb-append -q --json -t T log <log
+    finds_as_jq() {
+        jq "select($1).n" log >expected
+        [ -s expected ]
+        esdb-read log "${@:2}" --jq .data.n | cmp - expected
+    }
+    finds_as_jq '.path | contains("a/b")' --grep a/b
+    finds_as_jq '.path | ascii_downcase | contains("a/b")' -i --grep a/b
+    finds_as_jq '.path | test("a/bc?$")' -E --grep 'a.{1,2}bc?"'
+    finds_as_jq '.path == "a/b"' --select '.data.path == "a/b"'
+    finds_as_jq '.path == "a/b"' --match '{"data":{"path":"a/b"}}'
 }
 
 # fill PERIOD: every so many events, one is of the stream `log`.
