@@ -5,16 +5,16 @@
 #include <string.h>
 
 #include "libcore/base/error.h"
-#include "libcore/filter/native/json_value.h"
+#include "libcore/filter/event_copy.h"
 #include "libcore/filter/native/logged_us.h"
 
-enum { FIELDS, STREAM, TYPE, ID, DATA, METADATA, DATA_TYPE, METADATA_TYPE, TEXTS };
-enum { IS_BINARY = 1, IS_PARSED = 2, IS_CONTEXT = 4 };
+enum { FIELDS = ES_EVENT_TEXTS, TEXTS }; /* the texts of a record are those of its event, and its fields */
 
-/* What a record has besides its key and texts. There is no padding, which would be written too. */
+/* There is no padding, which would be written too. */
 struct __attribute__((packed)) fields {
     uint64_t version, epoch_us, logged_us;
-    uint8_t flags;
+    uint8_t kind; /* of es_event_split() */
+    bool is_context;
 };
 
 int cmd_timeline_init(struct cmd_timeline *t, struct cmd_order order, const char *purpose, const char *advice,
@@ -36,20 +36,17 @@ static uint64_t in_direction(const struct cmd_timeline *t, uint64_t number) {
 }
 
 int cmd_timeline_add(struct cmd_timeline *t, const struct esdb_event *e, bool is_context, struct esdb_error *err) {
-    const unsigned flags =
-        (e->binary ? IS_BINARY : 0) | (es_event_is_parsed(e) ? IS_PARSED : 0) | (is_context ? IS_CONTEXT : 0);
-    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e), (uint8_t)flags};
+    struct esdb_text texts[TEXTS];
+    struct esdb_event kept = *e;
+
+    if (t->order.needs_no_ids)
+        kept.event_id = (struct esdb_text){0};
+
+    const struct fields fields = {e->version, e->epoch_us, es_logged_us(e), es_event_split(&kept, texts), is_context};
     const uint64_t time_us = fields.logged_us > 0 ? fields.logged_us : e->epoch_us;
     const struct es_sort_key key = {t->order.by_time ? in_direction(t, time_us) : 0, in_direction(t, e->position)};
-    const struct esdb_text texts[TEXTS] = {[FIELDS] = {(const char *)&fields, sizeof fields},
-                                           [STREAM] = e->stream_id,
-                                           [TYPE] = e->event_type,
-                                           [ID] = t->order.needs_no_ids ? (struct esdb_text){0} : e->event_id,
-                                           [DATA] = e->data,
-                                           [METADATA] = e->metadata,
-                                           [DATA_TYPE] = e->data_content_type,
-                                           [METADATA_TYPE] = e->metadata_content_type};
 
+    texts[FIELDS] = (struct esdb_text){(const char *)&fields, sizeof fields};
     return es_sorter_add(t->sorter, key, texts, err);
 }
 
@@ -69,20 +66,10 @@ int cmd_timeline_next(struct cmd_timeline *t, struct esdb_event *out, struct esd
     if (rc != 0)
         return rc;
     memcpy(&fields, texts[FIELDS].at, sizeof fields);
-    *out = (struct esdb_event){.position = in_direction(t, key.minor),
-                               .version = fields.version,
-                               .epoch_us = fields.epoch_us,
-                               .stream_id = texts[STREAM],
-                               .event_type = texts[TYPE],
-                               .event_id = texts[ID],
-                               .data = texts[DATA],
-                               .metadata = texts[METADATA],
-                               .data_content_type = texts[DATA_TYPE],
-                               .metadata_content_type = texts[METADATA_TYPE],
-                               .binary = fields.flags & IS_BINARY};
-    if (fields.flags & IS_PARSED)
-        out->data_content_type.at = es_parsed_content_type;
-    t->is_context = fields.flags & IS_CONTEXT;
+    *out = (struct esdb_event){
+        .position = in_direction(t, key.minor), .version = fields.version, .epoch_us = fields.epoch_us};
+    es_event_join(texts, fields.kind, out);
+    t->is_context = fields.is_context;
     es_logged_us_note(out, fields.logged_us);
     return 0;
 }

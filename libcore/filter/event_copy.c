@@ -28,3 +28,23 @@ const char *es_event_restore(const char *at, struct esdb_event *out) {
         }
     return at;
 }
+
+enum { IS_JSON, IS_BINARY, IS_PARSED };
+
+uint8_t es_event_split(const struct esdb_event *e, struct esdb_text texts[ES_EVENT_TEXTS]) {
+    const struct esdb_text *own[ES_EVENT_TEXTS] = TEXTS_OF(e);
+    for (size_t i = 0; i < ES_EVENT_TEXTS; i++)
+        texts[i] = *own[i];
+    if (e->binary)
+        return IS_BINARY;
+    return es_event_is_parsed(e) ? IS_PARSED : IS_JSON;
+}
+
+void es_event_join(const struct esdb_text texts[ES_EVENT_TEXTS], uint8_t kind, struct esdb_event *out) {
+    struct esdb_text *own[ES_EVENT_TEXTS] = TEXTS_OF(out);
+    for (size_t i = 0; i < ES_EVENT_TEXTS; i++)
+        *own[i] = texts[i];
+    out->binary = kind == IS_BINARY;
+    if (kind == IS_PARSED)
+        out->data_content_type.at = es_parsed_content_type;
+}

@@ -34,7 +34,7 @@ const struct es_option es_read_range_options[] = {
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "also the N events that follow each match in its stream"},
     {'B', "before-context", "N", "also print the N events that precede each match in its stream",
      .flags = ES_REMOTE | ES_BY_TOOL, .rest_help = "also the N events that precede each match in its stream"},
-    {'C', "context", "N", "both: N events before and after each match", .flags = ES_REMOTE | ES_BY_TOOL,
+    {'C', "context", "N", "also print the N events before and after each match", .flags = ES_REMOTE | ES_BY_TOOL,
      .rest_help = "also the N events before and after each match in its stream",
      .other_names = "--around --surrounding"},
     {0},

@@ -52,7 +52,7 @@ def measure(command: str) -> tuple[Cost, float]:
 def race(ours: str, theirs: str, rounds: int) -> tuple[Cost, float]:
     """Returns the median cost of their command as a multiple of that of ours, and the most memory that ours took."""
     turns = [(measure(ours), measure(theirs)) for _ in range(rounds)]
-    costs = [Cost(*map(statistics.median, zip(*(turn[side][0] for turn in turns)))) for side in (0, 1)]
+    costs = [Cost(*(statistics.median(turn[side][0][kind] for turn in turns) for kind in (0, 1))) for side in (0, 1)]
     for cost, command in zip(costs, (ours, theirs)):
         print(f"{cost.clock * 1000:6.0f} ms ({cost.processor * 1000:6.0f} by the processor)  {command}", file=sys.stderr)
     return Cost(costs[1].clock / costs[0].clock, costs[1].processor / costs[0].processor), max(turn[0][1] for turn in turns)

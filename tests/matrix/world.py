@@ -234,9 +234,8 @@ class World:
 
     def timeline_up_to(self, ids):
         """What an ordered read shows of the streams of these events, if it finds all others only as their context."""
-        streams = ['--link', 'feed'] if 'link' in self.selection else ['--all']
-        return self.read(*streams, '--log-time', '.epoch_us', *(f'--grep=text of {i}.' for i in ids), '--exclude', 'text of secret-',
-                         '--before-context', '1000000')
+        streams = ['--link', 'feed'] if 'link' in self.selection else ['--all', '--exclude', 'text of secret-']
+        return self.read(*streams, '--log-time', '.epoch_us', *(f'--grep=text of {i}.' for i in ids), '--before-context', '1000000')
 
     def end_position(self):
         return json.loads(self.run('esdb-read', '--all', '--system', '-r', '-n', '1').stdout)['position'] + 1

@@ -39,9 +39,9 @@ def store(esdb_store):
     'a --versions 1..2': Query('a', from_version=1, to_version=2),
     f'--all --since @{SECOND + 2} --until @{SECOND + 4}': Query(since=datetime.fromtimestamp(SECOND + 2, UTC), until=f'@{SECOND + 4}'),
     f'b --until @{SECOND + 3}': Query('b', until=(SECOND + 3) * 10**6),
-    '--all --log-time .data.time --log-time-format %Y-%d-%m --since 2020-01-06T00:00Z':
+    '--all --log-time .data.time --log-time-format %Y-%d-%m --since 2020-01-06T00:00Z --order position':
         Query(log_time='.data.time', log_time_format='%Y-%d-%m', since='2020-01-06T00:00Z'),
-    '--all --log-time .data.time --since 2020-01-06T00:00Z': Query(log_time='.data.time', since='2020-01-06T00:00Z'),
+    '--all --log-time .data.time --since 2020-01-06T00:00Z --order position': Query(log_time='.data.time', since='2020-01-06T00:00Z'),
     '--all --as-of pos:3': Query(as_of=3),
     f'--all --as-of @{SECOND + 1}': Query(as_of=datetime.fromtimestamp(SECOND + 1)),
     '--all --where n=3 --where who=ann': Query(where={'n': 3, 'who': 'ann'}),

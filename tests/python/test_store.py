@@ -97,7 +97,7 @@ def test_grep(store):
     assert ids(store.read(Query(grep='timeout'))) == 'b'
     assert ids(store.read(Query(grep=['refused', 'TIMEOUT'], ignore_case=True))) == 'a b'
     assert ids(store.read(Query(grep=['refused', 'TIMEOUT'], exclude='OUT ', ignore_case=True))) == 'a'
-    assert ids(store.read(Query(exclude=['refused', 'Timeout']))) == 'b'
+    assert ids(store.read(Query('log', exclude=['refused', 'Timeout']))) == 'b'
 
 
 def test_a_union_as_a_condition(store):

@@ -85,7 +85,7 @@ def choose_filters(r: random.Random, texts: list[bytes]) -> tuple[list[str], set
     """Returns options of esdb-read, and the lines that grep leaves."""
     is_regular, case = r.random() < 0.3, ["-i"] * (r.random() < 0.3)
     options: list[str] = []
-    for option, inversion in ("--grep", []), ("--exclude", ["-v"]):
+    for option, inversion in ("--grep", list[str]()), ("--exclude", ["-v"]):
         if chosen := r.sample(PATTERNS if is_regular else TEXTS, r.choice((0, 1, 1, 2))):
             options += [f"{option}={text}" for text in chosen]
             texts = grep(["-E" if is_regular else "-F", *case, *inversion, *(f"--regexp={text}" for text in chosen)], texts)
@@ -102,12 +102,12 @@ def with_context(matches: list[bytes], logs: dict[str, list[Line]], options: lis
 def ask(r: random.Random, stores: list[str], logs: dict[str, list[Line]], appended: list[Line]) -> None:
     streams = r.choice((["log-*"], ["--all"], r.sample(sorted(logs), r.randint(1, len(logs)))))
     lines = [line for line in appended if streams[0] not in logs or line.stream in streams]
-    order = r.choice(([], ["--log-time=.data"], ["--log-time=.data"], ["--log-time=.data", "--order=position"]))
+    order = r.choice(("", "--log-time=.data", "--log-time=.data", "--log-time=.data --order=position")).split()
     by_time, reverse = len(order) == 1, r.random() < 0.4
     options, passing = choose_filters(r, [line.text for line in lines])
     since = r.choice(lines).second if order and r.random() < 0.3 else 0
     limit = r.choice((None, None, 1, r.randint(2, 400)))
-    context = r.choice(([], [f"-C{r.randrange(5)}"], [f"-A{r.randrange(9)}"], [f"-B{r.randrange(400)}", f"-A{r.randrange(3)}"]))
+    context = r.choice(("", f"-C{r.randrange(5)}", f"-A{r.randrange(9)}", f"-B{r.randrange(400)} -A{r.randrange(3)}")).split()
 
     expected = ordered([line for line in lines if line.text in passing and line.second >= since], by_time, reverse)[:limit]
     if context:

@@ -92,7 +92,7 @@ prints() {
 
 @test "a terminal dims the context and separates groups, in every format" {
     local format dim=$'\e\\[2m'
-    for format in '' '-o table' '-o data' '-o json' '--jq .data' '--jq .data|[splits("-")]'; do
+    for format in '' '-o table' '-o data' '-o json' '--jq .data' '--jq .data|@base64|@base64d'; do
         # shellcheck disable=SC2086 # several words
         at_terminal esdb-read a --grep a1 --grep a5 -B 1 --color always $format >shown
         assert_equal "$format: $(grep -oE 'a[0-9]|^(.\[0m)?--' shown | grep -oE 'a[0-9]|--' | uniq | xargs)" "$format: a0 a1 -- a4 a5"
