@@ -72,7 +72,7 @@ def check_ranges(world: World, what: str, option: str, whole: list[Event], statu
         for direction, wanted in (((), events), (('--reverse',), events[::-1])):
             if not bounds and not direction:  # that is the whole read
                 continue
-            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--no-warn=removed-events',
+            result = world.ask('esdb-read', '*', '$link:*', option, *bounds, *direction, '--no-warn=removed-events,lost-events',
                                '--fields', 'position,stream_id')
             world.require(result, f'{what} and a range', 0, status)
             positions = [e['position'] for e in map(json.loads, result.out.splitlines()) if e['stream_id'] in (*STREAMS, COPIES)]
