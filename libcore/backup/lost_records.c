@@ -69,7 +69,18 @@ int es_removed_end(esdb *db, uint64_t *out, struct esdb_error *err) {
     return rc;
 }
 
-/* The version after the newest one that the new store has is missing from the backup, and may have had an earlier position. */
+/* Returns whether an earlier restore has written this version, in place of records that were lost. */
+static bool marks_loss(esdb *db, struct esdb_text stream, int64_t version) {
+    struct esdb_event e;
+    esdb_cursor *cursor;
+    if (es_one_event(db, stream, version, &cursor, &e, NULL) != 0)
+        return false;
+    const bool marks = fmt_text_is(e.event_type, FMT_RECORD_LOST);
+    esdb_cursor_close(cursor);
+    return marks;
+}
+
+/* The record after the newest one that the new store has is missing from the backup, and may have had an earlier position. */
 static int is_lost_by_restore(struct check *m, const struct loss *l, bool *out) {
     struct es_event_trace trace;
     struct esdb_error why = {0};
@@ -79,7 +90,7 @@ static int is_lost_by_restore(struct check *m, const struct loss *l, bool *out) 
     if (rc < 0 || last <= l->kept)
         return rc;
     rc = es_stream_trace(m->from, l->stream, (uint64_t)(l->kept + 1), &trace, &why);
-    if (rc != ESDB_ENOTFOUND)
+    if (rc != ESDB_ENOTFOUND && !(rc == 0 && marks_loss(m->from, l->stream, l->kept + 1)))
         return es_pass_on(m->err, rc, &why);
     if (l->kept >= 0) {
         rc = es_stream_trace(m->to, l->stream, (uint64_t)l->kept, &trace, m->err);
@@ -231,6 +242,8 @@ static int replace(struct check *m, struct loss *l) {
     else
         l->outcome = "its writer cannot continue, since it would repeat events";
     const struct esdb_text none = {0};
+    if (fmt_text_is(l->later.event_type, FMT_RECORD_LOST))
+        return record_loss(m, l->stream, fmt_json_get(l->later.data, "later"));
     return record_loss(m, l->stream, l->later.binary ? none : l->later.data);
 }
 

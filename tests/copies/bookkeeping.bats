@@ -90,6 +90,12 @@ tear() {
     run -9 import 5 -S r
     assert_equal "$(esdb-read -S r log --count)" 3
     esdb-verify -q r
+
+    # Such a store says the same when it is restored to a time before it was made.
+    run -9 esdb-backup restore -q --to "pos:$at" r again
+    assert_output --partial '$import:job: '
+    run -9 import 5 -S again
+    assert_equal "$(esdb-read -S again log --count)" 3
 }
 
 @test "records that were written and scavenged after the restored position are no loss" {
