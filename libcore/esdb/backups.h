@@ -27,9 +27,11 @@ struct esdb_backup_result {
  * earlier backup is replaced by the new one, which reuses unchanged segments. The backup appears complete and durable,
  * or not at all. Everything copied is verified. The store can be read and appended to meanwhile. ESDB_EUSAGE: target is
  * something else; ESDB_ECONFLICT: it is a backup of another history; ESDB_ECORRUPT: the store is damaged;
- * ESDB_EUNAVAILABLE: another process is writing to the same target. The archives in the store's own directory are included.
+ * ESDB_EUNAVAILABLE: another process is writing to the same target. The archives are included, also those in
+ * directories outside the store, unless the earlier backup was made with esdb-backup --no-archive.
  * If one is damaged or missing, a notice names it (esdb_on_notice), and the copy of the earlier backup is kept.
- * ESDB_EINCOMPLETE: there was no such copy; the backup was made without it, and *out is set. */
+ * ESDB_EINCOMPLETE: the backup was made and *out is set, but there was no such copy, archives are behind a command or do not
+ * fit, or one may hold an erased event. */
 ESDB_API int esdb_backup(esdb *db, const char *target, const struct esdb_backup_options *o,
                          struct esdb_backup_result *out, struct esdb_error *err);
 
@@ -67,8 +69,8 @@ ESDB_API int esdb_salvage(const char *damaged, const char *target, const char *e
 
 /* Verifies the sizes and digests of a backup's files against its manifest; esdb_verify() checks their contents. Sets
  * only segments, bytes and damaged in *out. Findings and results as for esdb_verify(). ESDB_EUSAGE: there is no
- * manifest. ESDB_EINCOMPLETE: the files are intact, but the backup was made with esdb-backup --with-archive, and
- * lacks an archive from outside the store. */
+ * manifest. ESDB_EINCOMPLETE: the files are intact, but the backup lacks an archive from outside the store that it was to
+ * include. */
 ESDB_API int esdb_backup_verify(const char *path, const struct esdb_verify_options *o, struct esdb_verify_result *out,
                                 struct esdb_error *err);
 
