@@ -93,9 +93,9 @@ fixture() {
     printf '\211PNG\r\n\032\n\0\001' >page.png
 }
 
-# The commands of the EXAMPLES of a page, a line each.
+# The commands of the examples in a page, a line each.
 examples() {
-    sed -n '/^\.Sh EXAMPLES/,/^\.Sh SEE ALSO/s/^\.Dl \$ //p' "$REPO/man/$1" | sed 's/\\e/\\/g; s/\\&//g'
+    sed -n 's/^\.Dl \$ //p' "$REPO/man/$1" | sed 's/\\e/\\/g; s/\\&//g'
 }
 
 # Adds what the examples of followers wait for, and succeeds once one has printed or appended something.
