@@ -88,6 +88,15 @@ load ../lib/pages
     assert_line 'man/esdb-archive.1: --unheard-of is not an option or status of the tool'
 }
 
+@test "a summary of a shared option that differs from esdb-select(7) is detected" {
+    mkdir -p copy/cmd
+    cp -R "$REPO/scripts" "$REPO/man" "$REPO/completions" copy/
+    cp "$REPO/cmd/esdb-read.c" copy/cmd
+    sed -i '/^\.It Fl t , Fl -type /{n;s/.*/Something else./}' copy/man/esdb-read.1
+    run -1 env BUILD="$BUILD_DIR" copy/scripts/check-options esdb-read
+    assert_output 'man/esdb-read.1: the summary of --type is not that of esdb-select(7)'
+}
+
 # Families of which the page names only the first letters, as .Li esdb_trace_, are left to the header.
 @test "libesdb(3) names every header, and only functions that they declare" {
     (cd "$REPO/libcore" && printf '%s\n' esdb/*.h) >headers
