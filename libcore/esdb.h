@@ -300,7 +300,7 @@ struct esdb_query {
     size_t where_count;
     const struct esdb_text *tags; /* elements of metadata.tags; any of them, or all with ESDB_ALL_TAGS */
     size_t tag_count;
-    struct esdb_text match;     /* JSON that the event must contain, or a union ("$or"): --match in esdb-read(1) */
+    struct esdb_text match;     /* JSON that the event must contain, or a union ("$or"): --match in esdb-select(7) */
     struct esdb_text select;    /* jq expression that must be neither false nor null for the event */
     uint32_t select_timeout_ms; /* processor time for jq per event; 0: 1000 */
     uint64_t step_max;          /* return ESDB_PAUSED after examining this many events, or about 1 s; 0: never */

@@ -1,6 +1,6 @@
 /* Folds: reducing events to state. Include esdb.h, not this file.
  *
- * esdb-fold(1) defines tagged values, and which snapshots are used. */
+ * esdb-fold(1) defines tagged values, and esdb-state(7) which snapshots are used. */
 #ifndef ESDB_FOLDS_H
 #define ESDB_FOLDS_H
 

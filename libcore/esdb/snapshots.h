@@ -89,7 +89,7 @@ ESDB_API int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t
 ESDB_API int esdb_snapshot_delete_kind(esdb *db, struct esdb_text pattern, struct esdb_text kind, bool without_snapshot,
                                        size_t *streams, struct esdb_error *err);
 
-/* Deletes all but the newest `keep` (>= 1) snapshots and those that esdb-snapshot(1) spares. *count as above; it may be 0. */
+/* Deletes all but the newest `keep` (>= 1) snapshots and those that esdb-state(7) spares. *count as above; it may be 0. */
 ESDB_API int esdb_snapshot_prune(esdb *db, struct esdb_text stream_id, uint64_t keep, size_t *count,
                                  struct esdb_error *err);
 

@@ -44,7 +44,7 @@ static inline bool es_logged_is_found(enum es_logged found) {
     return found > ES_LOGGED_UNREADABLE;
 }
 
-/* Finds the time near the beginning of a log's line, as esdb-read(1) describes under "The log's own time". `order` is "DMY",
+/* Finds the time near the beginning of a log's line, as esdb-select(7) describes under LOGGED TIMES. `order` is "DMY",
  * "MDY", "YMD" or NULL. A time without a zone is local, and one without a year gets it from `appended_us`. */
 enum es_logged es_logged_time(struct esdb_text line, const char *order, uint64_t appended_us,
                               struct es_offset_cache *offsets, uint64_t *epoch_us);

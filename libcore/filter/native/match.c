@@ -1,4 +1,4 @@
-/* match.c: --match, JSON that an event must contain, as defined in esdb-read(1). Numbers are compared by their exact
+/* match.c: --match, JSON that an event must contain, as defined in esdb-select(7). Numbers are compared by their exact
  * decimal values, so libjq is never needed. */
 #include <errno.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 struct es_mixed_types;
 struct es_predicate;
 
-/* Compiles a jq expression of a common form (esdb-read(1), --select). Close *out with es_predicate_close(). Returns 0
+/* Compiles a jq expression of a common form (esdb-select(7), --select). Close *out with es_predicate_close(). Returns 0
  * if it can be evaluated here. ESDB_END: not a common form, so libjq must decide; *out is not set. ESDB_EUSAGE:
  * definitely a syntax error, whose place is in err. -ENOMEM. */
 int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struct esdb_error *err);
@@ -16,7 +16,7 @@ int es_predicate_compile(struct esdb_text expr, struct es_predicate **out, struc
  * the result is ES_PREDICATE_ASK. ESDB_END: the expression is not such a chain; *out is not set. -ENOMEM. */
 int es_predicate_compile_guard(struct esdb_text expr, struct es_predicate **out);
 
-/* Compiles --match: JSON that an event must contain, with operators (esdb-read(1), --match). Close *out with
+/* Compiles --match: JSON that an event must contain, with operators (esdb-select(7), --match). Close *out with
  * es_predicate_close(). Errors: ESDB_EUSAGE, -ENOMEM. */
 int es_match_compile(struct esdb_text json, struct es_predicate **out, struct esdb_error *err);
 
