@@ -8,16 +8,23 @@ load ../lib/load
     assert_output '3 seeds pass, 0 fail'
 }
 
-@test "a restore names the states that it strands, also if the backup has no usable one" {
-    for seed in 3001 3018 3100; do
-        "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed "$seed" 3>&-
+# passes_through SCENARIO SEED...: after a change to the model's steps, --scenarios finds other seeds.
+passes_through() {
+    local seed
+    for seed in "${@:2}"; do
+        run -0 "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed "$seed" --scenarios 3>&-
+        assert_output --partial "$1"
     done
 }
 
-@test "an undeletion names a projection that started over after its archives had expired" {
-    "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed 6 3>&-
+@test "a restore names the states that it strands" {
+    passes_through restore-strands-snapshot 6000 6016 6035
+}
+
+@test "an undeletion names a projection that cannot go on" {
+    passes_through undeletion-stops-projection 6018
 }
 
 @test "a projection goes on past the placeholder that a restore writes for an empty stream" {
-    "$REPO/tests/python/bin/python3" "$BATS_TEST_DIRNAME/states_model.py" --tools "$BUILD_DIR/bin" --seed 23 3>&-
+    passes_through projection-passes-placeholder 6008
 }
