@@ -113,10 +113,19 @@ has_installed() {
 }
 
 @test "a node that is killed while it installs stays readable" {
+    local segments replaced_from
     c_is_overtaken
+    segments=(c/log/*.log)
+    replaced_from=$(esdb-dump --json "${segments[-1]}" | jq -s 'map(.first_position | values) | first')
     install_until 2
     kill_node c
+    # Until its daemon returns, it shows only what precedes the segment that it has replaced.
     ESDB_TIMEOUT=1h run -0 unless_it_hangs esdb-read -S c other --count
+    assert_output "$(esdb-read other --select ".position < $replaced_from" --count)"
+    assert [ "$output" -gt 0 ]
+    start_node c
+    wait_for 30 healthy c
+    assert_equal "$(esdb-read -S c other --count)" 1000
 }
 
 @test "a follower outlasts a long installation" {
