@@ -106,10 +106,10 @@ _esdb_member() {
 # _esdb_names KIND: prints one for each line. Of the streams, which may be millions, it prints at most 100 that begin with $cur.
 _esdb_names() {
     case $1 in
-    '<streams>') esdb-stream "${store[@]}" list -- "$(sed 's/[*?\\]/\\&/g' <<<"$cur")*" | head -n 100 | _esdb_member stream_id ;;
-    '<subscriptions>') esdb-sub "${store[@]}" list | _esdb_member name ;;
-    '<links>') esdb-link "${store[@]}" list | _esdb_member name ;;
-    '<schemas>') esdb-schema "${store[@]}" list | _esdb_member event_type ;;
+    '<streams>') esdb-stream "${store[@]}" list --no-warn stale-node -- "$(sed 's/[*?\\]/\\&/g' <<<"$cur")*" | head -n 100 | _esdb_member stream_id ;;
+    '<subscriptions>') esdb-sub "${store[@]}" list --no-warn stale-node | _esdb_member name ;;
+    '<links>') esdb-link "${store[@]}" list --no-warn stale-node | _esdb_member name ;;
+    '<schemas>') esdb-schema "${store[@]}" list --no-warn stale-node | _esdb_member event_type ;;
     '<archives>') esdb-archive "${store[@]}" list | _esdb_member key ;;
     '<settings>') esdb-config show --json | _esdb_member key ;;
     '<stores>') _esdb_names '<settings>' | sed -n 's/^stores\.\([^.]*\)$/\1/p' ;;

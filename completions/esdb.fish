@@ -151,13 +151,13 @@ function __esdb_names -a kind beginning
     switch $kind
         case '<streams>'
             set -l pattern (printf '%s\n' $beginning | sed 's/[*?\\\\]/\\\\&/g')
-            esdb-stream $store list -- "$pattern*" | head -n 100 | __esdb_member stream_id
+            esdb-stream $store list --no-warn stale-node -- "$pattern*" | head -n 100 | __esdb_member stream_id
         case '<subscriptions>'
-            esdb-sub $store list | __esdb_member name
+            esdb-sub $store list --no-warn stale-node | __esdb_member name
         case '<links>'
-            esdb-link $store list | __esdb_member name
+            esdb-link $store list --no-warn stale-node | __esdb_member name
         case '<schemas>'
-            esdb-schema $store list | __esdb_member event_type
+            esdb-schema $store list --no-warn stale-node | __esdb_member event_type
         case '<archives>'
             esdb-archive $store list | __esdb_member key
         case '<settings>'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The completions, as a person meets them: the lines of completions.txt are typed into each shell, with the Tab key.
 load ../lib/load
+load ../lib/cluster
 
 setup() {
     local stream
@@ -26,28 +27,55 @@ setup() {
     sed "s| ARCHIVE| '$(esdb-archive list | jq -r .key)'|; s| HOME/| '$HOME'/|" "$BATS_TEST_DIRNAME/completions.txt" >cases
 }
 
+teardown() {
+    cluster_stop
+}
+
 # completes_all SHELL ARGUMENT...
 completes_all() {
     run -0 "$BATS_TEST_DIRNAME/completions.py" cases "$@"
     assert_output "$(grep -c '^esdb' cases) cases"
 }
 
-@test "Tab completes each kind of argument in bash" {
+completes_in_bash() {
     printf '%s\n' 'PS1="ready> "' ". '$REPO/completions/esdb.bash'" >.bashrc
     completes_all bash --rcfile .bashrc
 }
 
-@test "Tab completes each kind of argument in zsh" {
-    command -v zsh >/dev/null || skip 'needs zsh'
+completes_in_zsh() {
     printf '%s\n' 'PS1="ready> "' 'bindkey -e' "fpath=('$REPO/completions' \$fpath)" 'autoload compinit' 'compinit -u -D' >.zshrc
     completes_all zsh --no-globalrcs
 }
 
-@test "Tab completes each kind of argument in fish" {
-    command -v fish >/dev/null || skip 'needs fish'
+completes_in_fish() {
     # Without these directories, fish would begin to read all manual pages.
     mkdir -p .config/fish {.local/share,.cache}/fish/generated_completions
     printf '%s\n' 'function fish_prompt; echo "ready> "; end' 'set fish_autosuggestion_enabled 0' \
         "source '$REPO/completions/esdb.fish'" >.config/fish/config.fish
     fish_features=no-query-term completes_all fish
+}
+
+@test "Tab completes each kind of argument in bash" {
+    completes_in_bash
+}
+
+@test "Tab completes each kind of argument in zsh" {
+    command -v zsh >/dev/null || skip 'needs zsh'
+    completes_in_zsh
+}
+
+@test "Tab completes each kind of argument in fish" {
+    command -v fish >/dev/null || skip 'needs fish'
+    completes_in_fish
+}
+
+@test "Tab completes names on a node whose daemon is stopped" {
+    local shell
+    cluster_id=$(esdb-stat --json | jq -r .store_id) cluster_start shop
+    kill_node shop TERM
+    printf '%s\n' 'esdb-read aud<Tab> => audit' 'esdb-sub info mai<Tab> => info mail:eu' 'esdb-link info pai<Tab> => info paid' \
+        'esdb-schema get Pla<Tab> => get Placed' >cases
+    for shell in bash zsh fish; do
+        if command -v "$shell" >/dev/null; then ESDB_TIMEOUT=10ms "completes_in_$shell"; fi
+    done
 }
