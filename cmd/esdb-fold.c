@@ -196,6 +196,8 @@ int main(int argc, char **argv) {
     check(&r);
     check_named(&r);
     check_keeping(&r);
+    if (r.name)
+        cmd_require_leader();
     r.selects = !r.name || cmd_selection_given(args.count);
     if (r.selects)
         cmd_select(&r.query, args.operands, args.count);

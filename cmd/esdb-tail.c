@@ -165,6 +165,8 @@ static void choose_waits(const struct tail *t) {
         cmd_wait_long();
     else
         cmd_wait_as_configured();
+    if (t->name && t->o.consume.once && !t->o.is_dry_run)
+        cmd_require_leader();
 }
 
 static void parse(struct tail *t, struct cmd_args *args) {

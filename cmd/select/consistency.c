@@ -10,7 +10,7 @@
 
 static struct {
     bool consistent, has_position, is_for_change;
-    bool is_exception, needs_touch;
+    bool is_exception, needs_touch, needs_leader;
     uint64_t position, timeout_ms;
 } fresh;
 
@@ -56,13 +56,20 @@ bool cmd_needs_touch(unsigned open_flags) {
     return open_flags == ESDB_READ && !es_has_word(TOOLS_FOR_ANY_NODE, cmd_tool_name());
 }
 
+void cmd_require_leader(void) {
+    fresh.needs_leader = true;
+}
+
 int cmd_wait_in_touch(esdb *db, struct esdb_error *err) {
     if (fresh.consistent || es_own_node_may_answer(db)) /* the former has waited for more */
         return 0;
     if (cmd_client_variable("AT_ONCE") || cmd_client_variable("MAY_MOVE"))
         cmd_served_decline("the node is out of touch with its cluster");
     cmd_wait_as_configured();
-    return esdb_wait_in_touch(db, fresh.has_position ? (int)fresh.timeout_ms : cmd_first_timeout_ms(), err);
+
+    const int timeout_ms = fresh.has_position ? (int)fresh.timeout_ms : cmd_first_timeout_ms();
+
+    return fresh.needs_leader ? cmd_confirm(db, timeout_ms, err) : esdb_wait_in_touch(db, timeout_ms, err);
 }
 
 int cmd_consistency_wait(esdb *db, unsigned open_flags) {

@@ -15,6 +15,10 @@ int cmd_consistency_wait(esdb *db, unsigned open_flags);
 void cmd_set_needs_touch(bool needs_touch);
 bool cmd_needs_touch(unsigned open_flags);
 
+/* For a job that cannot run without a leader, before it selects events. A node that is out of touch then fails as it does for a
+ * change, and does not advise accepting old data. */
+void cmd_require_leader(void);
+
 /* Waits while the node is out of touch, unless a client would rather try its next address. Returns 0 or a code. */
 int cmd_wait_in_touch(esdb *db, struct esdb_error *err);
 

@@ -75,12 +75,31 @@ has_lines() {
         is_refused $command || fail "$command: $(ESDB_TIMEOUT=10ms $command 2>&1)"
         $command --no-warn stale-node
     done
-    for command in 'esdb-stream exists absent' 'esdb-read --link absent' 'esdb-tail --name mail --once' \
-        'esdb-fold --name total account'; do
+    for command in 'esdb-stream exists absent' 'esdb-read --link absent'; do
         is_refused $command || fail "$command: $(ESDB_TIMEOUT=10ms $command 2>&1)"
     done
     ESDB_NO_WARN=stale-node run -0 esdb-fold account --sum .data.amount
     assert_output 30
+}
+
+@test "jobs that need a leader do not advise accepting old data, and wait for the node" {
+    with_replica
+    esdb-sub create mail account
+    esdb-link create paid account
+    leave_r_behind
+    for command in 'esdb-tail --name mail --once' 'esdb-tail --name linked --link paid --once' 'esdb-fold --name total account'; do
+        ESDB_TIMEOUT=10ms run -6 $command
+        assert_output --partial 'esdb-raftd is not running here'
+        refute_output --partial stale-node
+    done
+    export ESDB_TIMEOUT=1h
+    in_background sum esdb-fold --name total account --reduce '. + $event.data.amount'
+    in_background mail esdb-tail --name mail --once
+    for name in sum mail; do wait_for 60 grep waiting $name.err; done
+    start_node r
+    for job in "${waiting[@]}"; do wait "$job"; done
+    assert_equal "$(cat sum.got)" 50
+    has_lines mail.got 5
 }
 
 @test "the tools that diagnose, repair, back up or scavenge a node still run" {
