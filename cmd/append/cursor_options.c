@@ -2,6 +2,7 @@
 #include "cmd/append/cursor_options.h"
 
 #include "cmd/config/addresses.h"
+#include "cmd/select/consistency.h"
 
 #define TIMEOUT_MS 5000
 #define TIMEOUT_MAX_MS 3600000
@@ -46,6 +47,9 @@ int cmd_print_cursor(const struct cmd_args *args) {
     struct es_buffer lines = {0};
     struct esdb_error err = {0};
     esdb *db;
+
+    cmd_set_needs_touch(false); /* it asks a majority, for as long as --timeout says */
+
     int status = cmd_open_store(0, &db);
 
     if (status != 0)

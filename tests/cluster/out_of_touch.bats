@@ -102,6 +102,14 @@ has_lines() {
     has_lines mail.got 5
 }
 
+@test "--print-cursor asks a majority for as long as its own time-out says" {
+    with_replica
+    leave_r_behind
+    ESDB_TIMEOUT=1h run -6 unless_it_hangs esdb-append --resume orders --print-cursor --timeout 10ms
+    assert_output --partial 'esdb-raftd is not running here'
+    refute_output --partial stale-node
+}
+
 @test "the tools that diagnose, repair, back up or scavenge a node still run" {
     with_replica
     esdb-token keygen key
