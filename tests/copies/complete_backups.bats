@@ -56,6 +56,22 @@ END
     done
 }
 
+@test "a backup can still be read after the store has archived newer events in its directory" {
+    scavenge
+    esdb-read --all >then.jsonl
+    esdb-backup -q bk
+    esdb-backup -q --no-archive partial
+    events 3 order-1 | esdb-append -q
+    events 3 order-2 | esdb-append -q
+    scavenge
+    for backup in bk partial; do
+        esdb-read -S $backup --all --strict >now.jsonl
+        cmp then.jsonl now.jsonl
+        run -0 esdb-fold -S $backup order-1 --reduce '. + 1' --init 0
+        assert_output 5
+    done
+}
+
 @test "--no-archive leaves out only the archives outside the store, until --with-archive undoes it" {
     scavenge
     events 3 own | esdb-append -q

@@ -388,7 +388,8 @@ static int add_run(struct es_archive_merge *m, struct es_archived_stream *s, str
         }
         r->name = x->name;
         x->name = NULL;
-        if (x->has_unremoved && r->fork.certain_end == 0)
+        /* The original of a backup goes on archiving in the directories that they share. */
+        if (x->has_unremoved && r->fork.certain_end == 0 && !m->sieve.db->settings.backup)
             note_other_history(m, r->name);
     }
     /* If an earlier archive cannot be read, that is reported, and the lines have no time. */
