@@ -40,11 +40,13 @@ void cmd_backup_check_directories(const char *store) {
         return;
     const bool lacks_some = es_archive_audit(db, &request, &audit, NULL) == 0 && audit.finding_count > 0;
     const char *lost = lacks_some ? find_lost_directory(&audit) : NULL;
-    if (lost)
+    if (lost &&
         es_failure(ES_WARN_MISSING_ARCHIVES,
                    "%s was restored without the archives of %s, which are neither there nor in this backup; put them "
                    "back, or take them from an ordinary backup with esdb-verify --repair --from-backup",
-                   store, lost);
+                   store, lost) != 0)
+        cmd_message("after that repair, run: esdb-archive relocate -S %s %s %s/archive", ES_SHELL_WORD(store),
+                    ES_SHELL_WORD(lost), ES_SHELL_WORD(store));
     es_archive_audit_release(&audit);
     esdb_close(db);
 }

@@ -191,7 +191,11 @@ END
     assert_silent esdb-backup -q restore partial accepted
     run -9 esdb-backup -q restore target new
     assert_output --partial "without the archives of $PWD/cold"
+    local relocation=${output#*after that repair, run: }
     esdb-verify -q --repair --from-backup bk new || true # it also reports the lost directory
+    eval "${relocation%%$'\n'*}"
+    esdb-verify -q new
+    esdb-doctor -q -S new
     assert_equal "$(esdb-read -S new order-1 --count)" 5
 }
 
