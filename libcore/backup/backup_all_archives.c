@@ -32,8 +32,9 @@ struct gathering {
     struct es_buffer kept, unerased, lacking; /* key lists */
     struct es_buffer obstacles;               /* what this visit could not read: messages, each followed by a NUL */
     bool has_unsearched_location;
-    bool lacks_room; /* for the archives outside the store */
-    bool lacks_own;  /* some of the lacking archives belong into the store's own folder */
+    bool lacks_room;   /* for the archives outside the store */
+    bool has_left_out; /* one of them, for that reason */
+    bool lacks_own;    /* some of the lacking archives belong into the store's own folder */
     struct esdb_error *err;
 };
 
@@ -126,8 +127,10 @@ static int consider_file(struct gathering *g, esdb_archive *a, const struct es_a
     if (rc == 1)
         return note_taken(g, a, e, was);
 
-    if (g->lacks_room && !a->own && a != &g->earlier && takes_room(sink, e->key, &st))
+    if (g->lacks_room && !a->own && a != &g->earlier && takes_room(sink, e->key, &st)) {
+        g->has_left_out = true;
         return 0;
+    }
     if (es_archive_grade(&g->grader, a, e, fd, &x, &why) < 0)
         return pass_over_unreadable(g, a, &why);
     if (x.grade > g->accepted) {
@@ -303,10 +306,13 @@ static const char *flaw_of(const struct gathering *g) {
                "are on tape or behind a command, leave them out with --no-archive";
     if (g->lacking.len > 0)
         return ES_LACKS_ARCHIVES "; if you keep them on tape, leave them out with --no-archive";
-    if (g->unerased.len > 0 && !es_is_accepted(ES_WARN_INCOMPLETE_ERASURE))
-        return "the backup is complete, but may hold erased events; finish the erasure as esdb-doctor advises, and "
-               "back up again";
-    return NULL;
+    if (g->unerased.len == 0 || es_is_accepted(ES_WARN_INCOMPLETE_ERASURE))
+        return NULL;
+    if (g->has_left_out)
+        return "the backup is complete, but may hold erased events, because its disk has no room for the rewritten "
+               "archives beside their earlier copies; free some space, or back up to a larger disk";
+    return "the backup is complete, but may hold erased events; finish the erasure as esdb-doctor advises, and "
+           "back up again";
 }
 
 /* A location that cannot be read is no news if the others have everything. */
@@ -320,7 +326,10 @@ static int report(struct gathering *g) {
         for (size_t at = 0; at < g->obstacles.len; at += strlen(g->obstacles.chars + at) + 1)
             es_warn(ES_WARN_MISSING_ARCHIVES, "%s", g->obstacles.chars + at);
     }
-    warn_of(ES_WARN_MISSING_ARCHIVES, "no directory has a good copy, so the backup keeps its earlier one of", &g->kept);
+    warn_of(ES_WARN_MISSING_ARCHIVES,
+            g->has_left_out ? "the backup keeps its earlier copy of"
+                            : "no directory has a good copy, so the backup keeps its earlier one of",
+            &g->kept);
     warn_of(ES_WARN_MISSING_ARCHIVES, "the backup lacks the archive", &g->lacking);
     warn_of(ES_WARN_INCOMPLETE_ERASURE, "erased events may remain in the backup's copy of", &g->unerased);
     g->from->flaw = flaw_of(g);

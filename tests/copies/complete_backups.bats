@@ -232,6 +232,20 @@ END
     assert_equal "$(count_copies disk/bk)" 4
 }
 
+@test "if an archive that an erasure has rewritten does not fit, the backup asks for room" {
+    needs_root
+    mount -t tmpfs -o size=1m,mode=755 none disk || skip 'cannot mount'
+    noise 600000 | base64 -w 10000 | esdb-append -q --lines -t A order-2
+    esdb-scavenge -q --no-require-snapshot --compress
+    esdb-backup -q disk/bk
+    esdb-scavenge -q --erase "$(esdb-read order-2 --first -R --jq .event_id)"
+    run -9 esdb-backup -q disk/bk
+    assert_output --partial 'may hold erased events, because its disk has no room'
+    refute_output --regexp 'finish the erasure|no directory has a good copy'
+    mount -o remount,size=2m disk
+    assert_silent esdb-backup -q disk/bk
+}
+
 @test "the targets and records of version 1.5 are continued, and that version can still use them" {
     needs_release 1.5.0 esdb-backup
     scavenge
