@@ -216,7 +216,7 @@ static int check_enforcement_kept(const struct esdb_schema *def, const struct es
     if (!has_check(def))
         return es_fail_stream(err, ESDB_EUSAGE, old->event_type,
                               "is enforced, but the new definition has no check; give it with --check or --check-with. "
-                              "The check 'true' accepts every event");
+                              "To accept every event, give --check a file that holds the program true");
     for (size_t i = 0; i < now->enforced_count; i++)
         stays_enforced |= es_schema_matches(def, now->enforced[i]);
     return stays_enforced

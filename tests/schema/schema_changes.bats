@@ -126,6 +126,8 @@ enforce_check() {
 
 @test "a check of true, or one that is not enforced, comes and goes in silence" {
     enforce_check
+    run -2 esdb-schema register -q T --version 2
+    assert_output --partial 'give --check a file that holds the program true'
     echo true >true.jq
     assert_silent esdb-schema register -q T --version 2 --check true.jq
     assert_silent esdb-schema register -q T --version 3
