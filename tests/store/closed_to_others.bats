@@ -36,6 +36,16 @@ open_store() {
     assert_equal "$(modes old backup pieces from-store from-pieces cold)" '755 750 750 750 750 750'
 }
 
+@test "a restore of an open store into an open directory stays open, from either kind of backup" {
+    open_store
+    mkdir backup from-backup from-pieces
+    esdb-backup -q backup
+    esdb-backup -q --follow --once pieces
+    esdb-backup -q restore backup from-backup
+    esdb-backup -q restore pieces from-pieces
+    assert_equal "$(modes from-backup from-backup/log from-pieces from-pieces/log)" '755 755 755 755'
+}
+
 @test "directories that exist keep their modes" {
     open_store
     mkdir backup cold

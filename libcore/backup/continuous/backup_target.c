@@ -2,6 +2,7 @@
  *
  * A restore makes an ordinary backup of the newest state beside its destination, and restores from that by hard links.
  * If an earlier state is wanted, it fetches that too; the newest one then tells what was erased since. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -295,14 +296,16 @@ static int refuse_gap(struct reading *r) {
     return fail_after(r, ESDB_ECORRUPT, "has a gap after", gap->object.end, advice);
 }
 
-/* A restore links the fetched files, and a linked file is never given away, so they get their owner now. */
-static int hand_over(const struct reading *r, const struct es_new_directory *hidden) {
+/* A restore links the fetched files, and a linked file is never given away, so they get their owner now. Other users get
+ * only the rights that they have in the directory of the new store. */
+static int hand_over(const struct reading *r, const struct es_new_directory *hidden, const char *directory) {
     struct stat st;
+    const mode_t of_others = es_fstatat(AT_FDCWD, directory, &st) == 0 ? st.st_mode & S_IRWXO : 0;
     int rc = es_fstat(hidden->dir, &st);
     if (rc == 0 && (st.st_uid != r->owner.uid || st.st_gid != r->owner.gid))
         rc = es_give_tree(hidden->dir, r->owner);
     if (rc == 0)
-        rc = es_set_directory_mode(hidden->dir, 0700 | (r->b.manifest.mode & 07770));
+        rc = es_set_directory_mode(hidden->dir, 0700 | (r->b.manifest.mode & (07770 | of_others)));
     return rc < 0 ? es_fail(r->err, rc, "%s", hidden->temporary) : 0;
 }
 
@@ -323,7 +326,7 @@ static int stage(struct reading *r, struct es_state *state, const char *director
         return rc;
     int newest = is_earlier ? r->stages[STAGE_NEWEST].dir : -1;
     rc = es_fetch(r->t, &r->b.manifest, state, hidden->dir, newest, r->err);
-    return rc < 0 ? rc : hand_over(r, hidden);
+    return rc < 0 ? rc : hand_over(r, hidden, directory);
 }
 
 static void tell_of_other_histories(const struct reading *r, bool is_restoring) {
