@@ -43,6 +43,7 @@
 #define FMT_ENFORCED_STREAM FMT_META_PREFIX "$enforced"
 #define FMT_ORIGINS_STREAM "$origins"
 #define FMT_ARCHIVES_STREAM "$archives"
+#define FMT_ERASED_STATES_STREAM "$erased-states"
 #define FMT_REMOVED_IDS_STREAM "$removed-ids"
 #define FMT_TOKENS_STREAM "$tokens"
 #define FMT_PROOFS_STREAM "$proofs"

@@ -8,6 +8,7 @@
 #include "libcore/backup/restore_report.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/erase_inherited.h"
+#include "libcore/retention/erased_states.h"
 #include "libcore/retention/needs.h"
 #include "libcore/retention/replay_erasures.h"
 #include "libcore/retention/stranded.h"
@@ -17,7 +18,7 @@ struct replay {
     struct es_restored_tombstones *x;
     struct es_truncation_replay truncations;
     bool needs_compaction;
-    bool continues_erasure; /* the new store has taken over an unfinished one */
+    bool has_other_erasure; /* the new store has taken over an unfinished one, or one of saved states */
     struct esdb_error *err;
 };
 
@@ -52,14 +53,16 @@ static int take_truncations(struct replay *r, struct es_restored_archives *archi
     return rc;
 }
 
-static int take_unfinished_erasures(struct replay *r, esdb *from, struct esdb_error *err) {
+static int take_other_erasures(struct replay *r, esdb *from, struct esdb_error *err) {
     uint64_t before = 0, after = 0;
     int rc = esdb_end_position(r->x->to, &before, err);
     if (rc == 0)
         rc = es_unfinished_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, err);
     if (rc == 0)
+        rc = es_erased_states_take(from, r->x->to, &r->needs_compaction, err);
+    if (rc == 0)
         rc = esdb_end_position(r->x->to, &after, err);
-    r->continues_erasure |= after > before;
+    r->has_other_erasure |= after > before;
     return rc;
 }
 
@@ -80,7 +83,7 @@ static int take_revocations(struct replay *r, esdb *from, struct esdb_error *err
 static int take_erasures_of(struct replay *r, esdb *from, bool is_newest, struct esdb_error *err) {
     int rc = es_erasures_take(from, r->x->to, &r->x->erased, &r->needs_compaction, err);
     if (rc == 0)
-        rc = take_unfinished_erasures(r, from, err);
+        rc = take_other_erasures(r, from, err);
     if (rc == 0 && is_newest)
         rc = es_erasures_warn_of_imports(from, r->x->to, err);
     const int of_revocations = take_revocations(r, from, err);
@@ -118,11 +121,11 @@ static int count_erasure(void *context, const struct esdb_event *e) {
     return 0;
 }
 
-/* An unfinished erasure counts even if it has yet to find its events. */
+/* An erasure counts even if it has yet to find its events, or has found only saved states. */
 static int count_erasures(struct replay *r, uint64_t from) {
     const struct esdb_query q = es_erasures_query(from);
     const int rc = es_each_event(r->x->to, &q, count_erasure, &r->x->repeated, r->err);
-    if (r->x->repeated.erasures == 0 && r->continues_erasure)
+    if (r->x->repeated.erasures == 0 && r->has_other_erasure)
         r->x->repeated.erasures = 1;
     return rc;
 }

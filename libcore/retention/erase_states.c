@@ -12,13 +12,12 @@
 #include "libcore/index/stream_names.h"
 #include "libcore/query/link_snapshot.h"
 #include "libcore/query/one_event.h"
+#include "libcore/retention/erased_states.h"
 #include "libcore/retention/named_texts.h"
 #include "libcore/retention/only_copies.h"
 #include "libcore/retention/saved_projections.h"
 #include "libcore/snapshot/deleted_kinds.h"
-#include "libcore/snapshot/kind_change.h"
 #include "libcore/stream/origin.h"
-#include "libcore/subscription/system_events.h"
 
 struct search {
     struct es_erasing *x;
@@ -208,21 +207,6 @@ int es_erasing_find_states(struct es_erasing *x, esdb *db, const struct esdb_que
     return 0;
 }
 
-/* A run that is under way fails when it saves, because it expects the version before this one. */
-static int discard_projection(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    char room[FMT_NAME_ROOM];
-    const struct esdb_text stream = fmt_name_join(room, FMT_FOLD_PREFIX, name);
-    struct esdb_receipt receipt;
-    esdb_batch *b;
-    if (esdb_batch_open(&b) < 0)
-        return es_fail(err, -ENOMEM, "%s", room);
-    int rc = es_system_add(b, stream, "$folded", FMT_TEXT("{}"), err);
-    if (rc == 0)
-        rc = esdb_append(db, b, ESDB_USE_RESERVE, &receipt, err);
-    esdb_batch_close(b);
-    return rc;
-}
-
 int es_erasing_give_up_states(struct es_erasing *x, esdb *db, const struct es_state_guard *guard, bool is_dry_run,
                               struct esdb_error *err) {
     struct es_name_list names = {0};
@@ -231,8 +215,7 @@ int es_erasing_give_up_states(struct es_erasing *x, esdb *db, const struct es_st
         if (es_state_guard_keeps(guard, *state))
             continue;
         if (!is_dry_run)
-            rc = state->stream.len == 0 ? discard_projection(db, state->name, err)
-                                        : es_snapshots_delete_state(db, *state, err);
+            rc = es_state_erase(db, *state, err);
         if (rc != 0)
             break;
         es_name_list_add_state(&names, *state);

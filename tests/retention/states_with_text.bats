@@ -59,6 +59,42 @@ files_with_address() { grep -rl $ADDRESS "$ESDB_STORE" | wc -l; }
     esdb-verify -q
 }
 
+@test "a restore gives up the same states, unless it undoes erasures or they were saved afterwards" {
+    esdb-backup -q before
+    run -0 "${ERASE[@]}" --no-require-snapshot
+    esdb-fold --name users --change --no-snapshot 'user-*' >/dev/null
+    esdb-scavenge -q
+    run -0 esdb-backup -q restore before repeated
+    assert_output --regexp 'given up the snapshots .?user-7:tagged.*, the projection users'
+    run -1 grep -rl $ADDRESS repeated
+    run -9 esdb-fold -S repeated user-7
+    run -9 esdb-fold -S repeated --name users
+    assert_equal "$(esdb-fold -S repeated --name total --reduce '. + 1' --init 0)" 2
+    esdb-verify -q repeated
+    assert_silent esdb-backup -q restore --no-erasures before undone
+    assert_equal "$(esdb-fold -S undone user-7 | jq -r .email)" $ADDRESS
+
+    esdb-fold -S repeated --name users --change --no-snapshot 'user-*' >/dev/null
+    for store in "$ESDB_STORE" repeated; do
+        assert_silent esdb-backup -q restore --erasures "$ESDB_STORE" "$store" again
+        assert_equal "$(esdb-fold -S again --name users)" '{"visits":1}'
+        rm -r again
+    done
+}
+
+@test "a restore says that it has repeated an erasure that found only states, and a deleted stream leaves no name" {
+    esdb-scavenge -q --erase-selected mails -t Sent
+    esdb-backup -q before
+    run -0 "${ERASE[@]}" --no-require-snapshot
+    run -0 esdb-backup -q restore before repeated
+    assert_output --partial 'repeated 1 later erasure'
+    run -1 grep -rl $ADDRESS repeated
+    esdb-stream delete --hard --no-require-snapshot --confirm user-7 user-7
+    esdb-scavenge -q
+    run -0 esdb-backup -q restore before deleted
+    run -1 grep -r user-7 "$ESDB_STORE/log" deleted/log
+}
+
 @test "one state is kept and the other given up, but not after a slip in the name" {
     run -2 "${ERASE[@]}" --no-require-snapshot --keep-state=usres
     run -0 "${ERASE[@]}" --no-require-snapshot --keep-state=users
