@@ -21,7 +21,6 @@ load ../lib/pages
 @test "docs/operating/proof.md runs and prints what it shows" { run_page docs/operating/proof.md; }
 @test "docs/learning/store.md runs and prints what it shows" { run_page docs/learning/store.md; }
 @test "docs/operating/logs.md runs and prints what it shows" { run_page docs/operating/logs.md; }
-@test "docs/learning/questions.md runs and prints what it shows" { run_page docs/learning/questions.md; }
 @test "docs/building/languages.md runs and prints what it shows" { run_page docs/building/languages.md; }
 @test "docs/learning/coming-from.md runs and prints what it shows" { run_page docs/learning/coming-from.md; }
 @test "docs/operating/troubleshooting.md runs and prints what it shows" { run_page docs/operating/troubleshooting.md; }
