@@ -4,7 +4,6 @@
 load ../lib/load
 load ../lib/cluster
 load ../lib/membership
-load ../lib/pages
 
 election_timeout=500ms
 
@@ -40,8 +39,6 @@ says() {
 incarnation() {
     grep '^incarnation:' "$1/store.yaml"
 }
-
-@test "docs/operating/discovery.md runs and prints what it shows" { run_page docs/operating/discovery.md; }
 
 @test "configured peers found a cluster once the last one is there, and say for whom they wait" {
     cluster_configure a b c

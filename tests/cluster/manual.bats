@@ -10,7 +10,7 @@ setup() {
     esdb_setup
     mkdir -p docs/operating
     cp "$REPO/docs/operating/replication.md" docs/operating/
-    for fixed in 7411 7412 7413 7414 7415 7416 7417; do
+    for fixed in 7411 7412 7413 7414 7415 7416 7417 7421 7422 7423; do
         free_port port
         sed -i "s/127.0.0.1:$fixed/127.0.0.1:$port/g" docs/operating/replication.md
     done
