@@ -3,7 +3,6 @@
 # shellcheck disable=SC2034,SC2154 # the variables of cluster.bash
 load ../lib/load
 load ../lib/cluster
-load ../lib/pages
 
 election_timeout=10s # the first node stays the leader, even on a busy machine
 extra='health: {interval: 50ms, timeout: 200ms, failures: 3}'
@@ -241,15 +240,4 @@ frames() {
     says 2 '--exec requires --watch' check -S alone --exec -- true
     says 2 'missing COMMAND' watch --exec -S alone
     says 2 '--wait can only be used with' status --wait -S alone
-}
-
-@test "docs/operating/monitoring-a-cluster.md runs and prints what it shows" {
-    local a b c
-    free_port a
-    free_port b
-    free_port c
-    mkdir -p docs/operating
-    sed "s/a:7411 b:7412 c:7413/a:$a b:$b c:$c/" "$REPO/docs/operating/monitoring-a-cluster.md" >docs/operating/monitoring-a-cluster.md
-    REPO=$PWD
-    run_page docs/operating/monitoring-a-cluster.md
 }

@@ -98,7 +98,16 @@ trouble_a_cluster() {
     kill_node a TERM
 }
 
-@test "docs/operating/observing.md runs and prints what it shows" { run_page docs/operating/observing.md; }
+@test "docs/operating/observing.md runs and prints what it shows" {
+    local a b c
+    free_port a
+    free_port b
+    free_port c
+    mkdir -p docs/operating
+    sed "s/a:7411 b:7412 c:7413/a:$a b:$b c:$c/" "$REPO/docs/operating/observing.md" >docs/operating/observing.md
+    REPO=$PWD
+    run_page docs/operating/observing.md
+}
 
 @test "the lines are those that the tables describe, without data; every span ends, within its parent" {
     ESDB_TRACE=$PWD/store.jsonl do_everything
