@@ -24,7 +24,7 @@ load ../lib/pages
 @test "docs/building/languages.md runs and prints what it shows" { run_page docs/building/languages.md; }
 @test "docs/learning/coming-from.md runs and prints what it shows" { run_page docs/learning/coming-from.md; }
 @test "docs/operating/troubleshooting.md runs and prints what it shows" { run_page docs/operating/troubleshooting.md; }
-@test "docs/operating/reliability.md runs and prints what it shows" { run_page docs/operating/reliability.md; }
+@test "docs/reference/guarantees.md runs and prints what it shows" { run_page docs/reference/guarantees.md; }
 
 @test "every page that has tested blocks is run" {
     (cd "$REPO" && grep -l '^<!-- tested -->$' README.md docs/*/*.md) | sort >tested
