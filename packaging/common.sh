@@ -117,8 +117,8 @@ copy_iconv_modules() {
 # file of the source tree becomes that file's path.
 copy_manual() {
     local file link target
-    local files=(README.md CHANGELOG.md SECURITY.md docs/*/* format/{FORMAT,ARCHIVE,TARGET}.md replicate/WIRE.md packaging/etc/*
-        packaging/kubernetes/{,*/}*.yaml)
+    local files=(README.md CHANGELOG.md SECURITY.md docs/README.md docs/*/* format/{FORMAT,ARCHIVE,TARGET}.md replicate/WIRE.md
+        packaging/etc/* packaging/kubernetes/{,*/}*.yaml)
     for file in "${files[@]}"; do install -D -m 644 "$file" "$1/$file"; done
     while IFS=: read -r file link; do
         target=$(realpath -m -s --relative-to=. "$(dirname "$file")/${link%%#*}")

@@ -87,11 +87,11 @@ make check'
         "up to $(($(limit EVENT_SIZE_MAX) >> 20)) MiB, an atomic append $(($(limit FRAME_SIZE_MAX) >> 20)) MiB"
 }
 
-# broken_links PAGE...: prints links to missing files or headings, and pages that README.md does not link to. PAGE
-# is relative to the working directory; heading anchors follow GitHub's rules.
+# broken_links PAGE...: prints links to missing files or headings, and the guides that docs/README.md does not link to.
+# PAGE is relative to the working directory; heading anchors follow GitHub's rules.
 broken_links() {
     local page link file heading
-    local -A headings=() linked=([README.md]=1)
+    local -A headings=() linked=()
     while read -r heading; do headings[$heading]=1; done < <(awk '
         /^```/ { inside = !inside }
         !inside && /^#+ / {
@@ -105,20 +105,23 @@ broken_links() {
         file=${link%%#*}
         file=$([[ $page != */* ]] || printf %s "${page%/*}/")${file:-${page##*/}}
         file=$(realpath -m -s --relative-to=. "$file")
-        [ "$page" != README.md ] || linked[$file]=1
+        [ "$page" != docs/README.md ] || linked[$file]=1
         if [ ! -e "$file" ]; then
             echo "$page: $link: no such file"
         elif [[ $link == *'#'* && -z ${headings[$file#${link#*#}]-} ]]; then
             echo "$page: $link: no such heading"
         fi
     done < <(grep -H -o ']([^)]*)' "$@" | sed 's/:](/ /; s/)$//; / [a-z]*:/d')
-    for page in "$@"; do [ -n "${linked[$page]-}" ] || echo "README.md: no link to $page"; done
+    for page in "$@"; do
+        [[ $page != docs/*/* || -n ${linked[$page]-} ]] || echo "docs/README.md: no link to $page"
+    done
 }
 
-@test "links between pages resolve, and README.md links to every page" {
+@test "links between pages resolve, and the index links to every guide" {
     cd "$REPO"
-    run broken_links README.md docs/*/*.md
+    run broken_links README.md CONTRIBUTING.md docs/README.md docs/*/*.md
     assert_output ''
+    assert_file_contains README.md '](docs/README.md)'
 }
 
 @test "links resolve in the copy of the manual that the packages install" {
@@ -127,26 +130,27 @@ broken_links() {
     assert_file_exist format/FORMAT.md
     assert_file_contains docs/reference/architecture.md '`scripts/layers` in the source tree lists'
     # shellcheck disable=SC2046 # the names have no spaces
-    broken_links $(find . -name '*.md' -printf '%P\n') >../found
-    run -1 grep -v '^README.md: no link to ' ../found
+    run broken_links $(find . -name '*.md' -printf '%P\n')
+    assert_output ''
 }
 
 @test "a broken link is detected" {
-    mkdir docs
-    printf '# Top\n[a](docs/a.md) [b](docs/b.md)\n' >README.md
-    printf '# The `-a` Page\n[x](#the--a-page) [y](../README.md#top) [z](../README.md#end) [w](c.md)\n' >docs/a.md
-    touch docs/d.md
-    run broken_links README.md docs/a.md docs/d.md
+    mkdir -p docs/guides
+    printf '# Top\n[b](docs/b.md) [d](docs/guides/d.md)\n' >README.md
+    printf '[a](guides/a.md)\n' >docs/README.md
+    printf '# The `-a` Page\n[x](#the--a-page) [y](../../README.md#top) [z](../../README.md#end) [w](c.md)\n' >docs/guides/a.md
+    touch docs/guides/d.md
+    run broken_links README.md docs/README.md docs/guides/{a,d}.md
     assert_output 'README.md: docs/b.md: no such file
-docs/a.md: ../README.md#end: no such heading
-docs/a.md: c.md: no such file
-README.md: no link to docs/d.md'
+docs/guides/a.md: ../../README.md#end: no such heading
+docs/guides/a.md: c.md: no such file
+docs/README.md: no link to docs/guides/d.md'
 }
 
 @test "options, tools and make targets named in the pages exist" {
     needs_built esdb-raftd esdb-httpd
     local tool target
-    (cd "$REPO" && cat README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//; s/--checked//; s/--file\>//' >text # of tar, Miller, a recipe and journalctl
+    (cd "$REPO" && cat README.md docs/README.md docs/*/*.md) | sed 's/--skip-old-files//; s/--l2c//; s/--checked//; s/--file\>//' >text # of tar, Miller, a recipe and journalctl
     for tool in "$BUILD_DIR"/bin/*; do "$tool" --help; done | grep -o -e '--[a-z][a-z-]*' | sort -u >options
     run comm -13 options <(grep -v 'curl \|git clone\|/configure \|apt-get\|podman \|rsync -a \|kubectl \|pkg-config\|systemctl\|tests/bench/' text | grep -o -e '--[a-z][a-z-]*' | sort -u)
     assert_output ''
