@@ -13,13 +13,12 @@ load ../lib/pages
 @test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
 @test "docs/building/sagas.md runs and prints what it shows" { run_page docs/building/sagas.md; }
 @test "docs/building/changing.md runs and prints what it shows" { run_page docs/building/changing.md; }
-@test "docs/learning/streams.md runs and prints what it shows" { run_page docs/learning/streams.md; }
+@test "docs/learning/concepts.md runs and prints what it shows" { run_page docs/learning/concepts.md; }
 @test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
 @test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
 @test "docs/operating/archives.md runs and prints what it shows" { run_page docs/operating/archives.md; }
 @test "docs/operating/backup.md runs and prints what it shows" { run_page docs/operating/backup.md; }
 @test "docs/operating/proof.md runs and prints what it shows" { run_page docs/operating/proof.md; }
-@test "docs/learning/store.md runs and prints what it shows" { run_page docs/learning/store.md; }
 @test "docs/operating/logs.md runs and prints what it shows" { run_page docs/operating/logs.md; }
 @test "docs/building/languages.md runs and prints what it shows" { run_page docs/building/languages.md; }
 @test "docs/learning/coming-from.md runs and prints what it shows" { run_page docs/learning/coming-from.md; }
