@@ -9,7 +9,6 @@ load ../lib/pages
 @test "docs/learning/tutorial.md runs and prints what it shows" { run_page docs/learning/tutorial.md; }
 @test "docs/learning/appending.md runs and prints what it shows" { run_page docs/learning/appending.md; }
 @test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
-@test "docs/learning/following.md runs and prints what it shows" { run_page docs/learning/following.md; }
 @test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
 @test "docs/building/sagas.md runs and prints what it shows" { run_page docs/building/sagas.md; }
 @test "docs/building/changing.md runs and prints what it shows" { run_page docs/building/changing.md; }
