@@ -11,9 +11,7 @@ load ../lib/pages
 @test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
 @test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
 @test "docs/building/sagas.md runs and prints what it shows" { run_page docs/building/sagas.md; }
-@test "docs/building/changing.md runs and prints what it shows" { run_page docs/building/changing.md; }
 @test "docs/learning/concepts.md runs and prints what it shows" { run_page docs/learning/concepts.md; }
-@test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
 @test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
 @test "docs/operating/archives.md runs and prints what it shows" { run_page docs/operating/archives.md; }
 @test "docs/operating/backup.md runs and prints what it shows" { run_page docs/operating/backup.md; }

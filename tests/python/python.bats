@@ -34,7 +34,7 @@ pytest() {
 @test "200 threads work with 1,024 open files" { pytest test_many_threads.py; }
 @test "docs/building/python.md runs and prints what it shows" { run_page docs/building/python.md; }
 @test "docs/learning/example.md runs and prints what it shows" { run_page docs/learning/example.md; }
-@test "docs/building/projections.md runs and prints what it shows" { run_page docs/building/projections.md; }
+@test "docs/building/state.md runs and prints what it shows" { run_page docs/building/state.md; }
 
 # stops_after_restore PAGE PROGRAM [ARGUMENT]: the read model follows a restore that undoes none of its events, and no other.
 stops_after_restore() {
@@ -57,7 +57,7 @@ stops_after_restore() {
     assert_output --partial OtherHistory
 }
 
-@test "the table of projections.md notices a restore" { stops_after_restore docs/building/projections.md project.py; }
+@test "the table of state.md notices a restore" { stops_after_restore docs/building/state.md project.py; }
 @test "the report of example.md notices a restore" { stops_after_restore docs/learning/example.md shop.py report; }
 
 # catches_up PAGE DATABASE PROGRAM [ARGUMENT]: with a database that was put back or lost, and a stream that is used again.
@@ -81,7 +81,7 @@ catches_up() {
     assert_equal "$(totals "${@:3}")" '4 6 7'
 }
 
-@test "the table of projections.md catches up" { catches_up docs/building/projections.md shop.db project.py; }
+@test "the table of state.md catches up" { catches_up docs/building/state.md shop.db project.py; }
 @test "the report of example.md catches up" { catches_up docs/learning/example.md report.db shop.py report; }
 
 # knows_of_deletions PAGE DATABASE PROGRAM [ARGUMENT]: asks for a rebuild only if its database has missed a permanent deletion.
@@ -118,7 +118,7 @@ knows_of_deletions() {
     shows 'order-1 order-2'
 }
 
-@test "the table of projections.md knows when it must be rebuilt" { knows_of_deletions docs/building/projections.md shop.db project.py; }
+@test "the table of state.md knows when it must be rebuilt" { knows_of_deletions docs/building/state.md shop.db project.py; }
 @test "the report of example.md knows when it must be rebuilt" { knows_of_deletions docs/learning/example.md report.db shop.py report; }
 
 @test "forget of example.md erases an address that is archived or deleted, and says when there is none" {
@@ -144,8 +144,8 @@ knows_of_deletions() {
     assert_output 'the store has no address for order-5'
 }
 
-@test "the table of projections.md goes on with a filter after retention, and is rebuilt from the archives" {
-    sed -n '/^cat >project.py/,/^END/p' "$REPO/docs/building/projections.md" | sed 's/Query("order-\*"/&, types="OrderPlaced"/' | sh
+@test "the table of state.md goes on with a filter after retention, and is rebuilt from the archives" {
+    sed -n '/^cat >project.py/,/^END/p' "$REPO/docs/building/state.md" | sed 's/Query("order-\*"/&, types="OrderPlaced"/' | sh
     sed -i '/^print/i\        with db: db.execute("UPDATE progress SET bookmark = ?", (events.bookmark,))' project.py
     new_store shop
     for n in 1 2; do esdb-append -q -t OrderPlaced -d total=$n order-$n; done
