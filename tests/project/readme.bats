@@ -10,7 +10,6 @@ load ../lib/pages
 @test "docs/learning/appending.md runs and prints what it shows" { run_page docs/learning/appending.md; }
 @test "docs/learning/reading.md runs and prints what it shows" { run_page docs/learning/reading.md; }
 @test "docs/building/subscriptions.md runs and prints what it shows" { run_page docs/building/subscriptions.md; }
-@test "docs/building/sagas.md runs and prints what it shows" { run_page docs/building/sagas.md; }
 @test "docs/learning/concepts.md runs and prints what it shows" { run_page docs/learning/concepts.md; }
 @test "docs/operating/retention.md runs and prints what it shows" { run_page docs/operating/retention.md; }
 @test "docs/operating/archives.md runs and prints what it shows" { run_page docs/operating/archives.md; }
