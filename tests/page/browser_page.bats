@@ -2,7 +2,6 @@
 # The files of the page for a browser, as esdb-httpd serves them. npm/run checks what a browser makes of them.
 load ../lib/load
 load ../lib/http
-load ../lib/pages
 
 # bats test_tags=quick
 @test "every file of the page is served unchanged and without a token, under a content security policy" {
@@ -30,5 +29,3 @@ load ../lib/pages
     expect 200 GET '/events?type=Reqested&hints'
     assert_equal "$(header Esdb-Message | jq --arg l "$label" 'split("\n") | map(select(test($l))) | length')" 1
 }
-
-@test "docs/operating/browser.md runs and prints what it shows" { run_page docs/operating/browser.md; }

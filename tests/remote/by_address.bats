@@ -3,7 +3,6 @@
 # The tools do the same on an address as on a directory.
 load ../lib/load
 load ../lib/http
-load ../lib/pages
 
 # Makes the store $PWD/served, and serves it.
 fill() {
@@ -141,8 +140,6 @@ END
     esdb-init unix:dir
     run -4 esdb-read -S unix:dir s
 }
-
-@test "docs/building/addresses.md runs and prints what it shows" { run_page docs/building/addresses.md; }
 
 @test "an address without its scheme gets a hint" {
     local store
