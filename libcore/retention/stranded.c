@@ -63,7 +63,9 @@ static int compare(struct search *s, struct esdb_text stream, struct esdb_error 
     if (rc == 0)
         rc = es_snapshot_kinds_load(&s->before, stream, err);
     for (ES_EACH(es_snapshot_kind, kind, s->before.list)) {
-        const bool could_continue = !kind->is_replaced && es_snapshot_is_followed(&s->before, kind->fitting);
+        const bool could_start_over = kind->discarded.end > 0 && !es_snapshot_kinds_lack_events(&s->before);
+        const bool could_continue =
+            !kind->is_replaced && (could_start_over || es_snapshot_is_followed(&s->before, kind->fitting));
         if (rc == 0 && could_continue && !es_snapshot_kinds_serve(&s->now, kind) && note(s, kind, stream) < 0)
             rc = es_fail(err, -ENOMEM, "saved states");
     }
@@ -206,6 +208,12 @@ static void warn_of_hidden(const struct search *s, const char *cause) {
         char stream[FMT_STREAM_ID_MAX + 1] = "", saver[ES_SAVER_ROOM];
         const struct es_snapshot_place lost = state->kind.fitting;
         memcpy(stream, state->streams.names[0].at, state->streams.names[0].len);
+        if (lost.end == 0) {
+            es_warn(ES_WARN_AFFECTED_CONSUMERS,
+                    "%s: %s cannot go on, because an erasure has discarded its snapshot, and older events were removed",
+                    stream, es_name_saver(state->kind.fold, saver));
+            continue;
+        }
         es_warn(ES_WARN_AFFECTED_CONSUMERS,
                 "%s: %s cannot go on, because its snapshot of version %" PRIu64 " %s, and older events were removed. "
                 "To print that state, run: esdb-snapshot load --as-of pos:%" PRIu64 " --at %" PRIu64 " -S %s %s",

@@ -290,6 +290,20 @@ esdb-snapshot: try 'esdb-snapshot --help'"
     assert_equal "$(versions)" '11 5 '
 }
 
+@test "an undeletion names a fold whose only snapshot an erasure has discarded" {
+    events 3 a | esdb-append -q
+    esdb-stream truncate --before 2 a
+    esdb-stream delete a
+    esdb-append -q -t T --event-id note -d n=1 a
+    esdb-append -q -t T -d n=2 a
+    esdb-fold a --save-snapshot
+    esdb-scavenge -q --erase note
+    esdb-fold a
+    run -0 esdb-stream undelete a
+    assert_output --partial 'cannot go on, because an erasure has discarded its snapshot'
+    run -9 esdb-fold a
+}
+
 @test "a state whose events were read before one of them was erased is not saved" {
     events 4 a | esdb-append -q
     mkfifo state
