@@ -24,6 +24,7 @@ load ../lib/pages
 @test "examples of esdb-dump(1) run" { run_examples esdb-dump.1; }
 @test "examples of esdb-bench(1) run" { run_examples esdb-bench.1; }
 @test "examples of esdb(7) run" { run_examples esdb.7; }
+@test "examples of esdb-import(7) run" { run_examples esdb-import.7; }
 @test "examples of esdb-select(7) run" { run_examples esdb-select.7; }
 @test "examples of esdb-state(7) run" { run_examples esdb-state.7; }
 @test "examples of esdb-warnings(7) run" { run_examples esdb-warnings.7; }
