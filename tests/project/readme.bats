@@ -169,7 +169,7 @@ docs/README.md: no link to docs/guides/d.md'
     sed -n 's/^|.* | `\([a-z0-9:-]*\)` |$/\1/p' "$page" >rows
     [ -s rows ]
     while read -r row; do
-        [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,pipes.py,searches.py,{,big_,archived_}questions.py} ||
+        [ -e "$REPO/tests/bench/$row.tsv" ] || grep -q -w -e "${row%:*}" "$REPO"/tests/bench/{peers,programs,http,pipes.py,searches.py,timelines.py,{,big_,archived_}questions.py} ||
             fail "no benchmark measures $row"
     done <rows
     sed -n '/^## Speed/,/^## /{/^| Disk space/d; /^| [A-Z0-9]/p}' "$REPO/README.md" >rows
