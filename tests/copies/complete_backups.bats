@@ -173,7 +173,8 @@ END
     follower=$!
     wait_for 60 grep -q 'no backup has the archives' said
     events 3 later | esdb-append -q
-    wait_for 60 sh -c 'esdb-stat --json | jq -e ".backups[0].lag == 0"'
+    has_no_lag() { esdb-stat --json | jq_true '.backups[0].lag == 0'; }
+    wait_for 60 has_no_lag
     kill -TERM $follower
     local code=0
     wait $follower || code=$?
