@@ -114,7 +114,7 @@ broken_links() {
 
 @test "links between pages resolve, and the index links to every guide" {
     cd "$REPO"
-    run broken_links README.md CONTRIBUTING.md docs/README.md docs/*/*.md tests/compat/README.md
+    run broken_links README.md CHANGELOG.md CONTRIBUTING.md docs/README.md docs/*/*.md tests/compat/README.md
     assert_output ''
     assert_file_contains README.md '](docs/README.md)'
 }
