@@ -121,7 +121,12 @@ static bool only_begins_like_other_log(const struct es_look *look, const struct 
     return false;
 }
 
-/* Returns the record of the log that was being written at the file's path, and that no file continues; or ES_NO_RECORD. Tables
+/* sed -i.bak keeps the text that it has replaced, and so leaves the files of a rotation. */
+static bool is_kept_beside(const struct es_file *holder, const struct es_file *f) {
+    return holder && fmt_begins(holder->path, f->path) && es_has_word(".bak .orig", holder->path + strlen(f->path));
+}
+
+/* Returns the record of the log that was being written at the file's path, and that no rotation continues; or ES_NO_RECORD. Tables
  * are left out, since what they have in common below their headers is rows, and no greeting. */
 static size_t find_replaced_log(const struct es_look *look, const struct es_file *f) {
     if (look->has_finished_files || look->header_lines > 0 || !begins_at_first_byte(look, f))
@@ -133,8 +138,9 @@ static size_t find_replaced_log(const struct es_look *look, const struct es_file
             continue;
         const bool was_current = look->views[k].fate == ES_RECORD_IS_REPLACED ||
                                  (strcmp(r->path, r->log) == 0 && !(r->flags & ES_FILE_WAS_ROTATED));
+        const struct es_file *holder = look->views[k].holder;
 
-        return was_current && !look->views[k].holder ? k : ES_NO_RECORD;
+        return was_current && (!holder || is_kept_beside(holder, f)) ? k : ES_NO_RECORD;
     }
     return ES_NO_RECORD;
 }
@@ -160,7 +166,7 @@ static bool judge_replacement(const struct es_look *look, struct es_file *f) {
     const bool is_suspected = f->doubt == ES_DOUBT_REPEATS && strcmp(f->other_path, f->path) == 0;
     const size_t k = is_suspected || f->doubt == ES_DOUBT_NONE ? find_replaced_log(look, f) : ES_NO_RECORD;
 
-    if (k == ES_NO_RECORD || (!is_suspected && look->views[k].fate == ES_RECORD_STAYS))
+    if (k == ES_NO_RECORD || (!is_suspected && !look->views[k].holder && look->views[k].fate == ES_RECORD_STAYS))
         return false;
     if (is_edit_of(look, f, k)) {
         f->doubt = ES_DOUBT_REPEATS;

@@ -61,6 +61,23 @@ edit_old_file() {
     has one secret three four five
 }
 
+@test "an edit that keeps a backup is refused, but a log that is rotated to such a name goes on" {
+    seq -f 'line %g' 100 >app.log
+    import 'app.log*'
+    mv app.log app.log.bak
+    seq -f 'line %g' 101 200 >app.log
+    assert_silent import 'app.log*'
+    sed -i.orig s/107/x/ app.log
+    run -9 import 'app.log*'
+    assert_line --regexp ' app.log is refused'
+    run_advice --mark-read
+    echo 'line 201' >>app.log
+    assert_silent import 'app.log*'
+    local lines_of_log
+    mapfile -t lines_of_log < <(seq -f 'line %g' 201)
+    has "${lines_of_log[@]}"
+}
+
 @test "a new log with the same banner is imported while an edited one is refused" {
     aged '2 hours' a.log Server 2.1 secret
     import '*.log'
