@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # set-up.bash sets units
 # The checks of the guest's last boot: mail from the manual's units, and an HTTP server that fails.
 
-# has_mail SUBJECT: Exim has delivered it. Its next run of the queue is far away, so this shows that the first attempt was not cut off.
+# has_mail SUBJECT: the mail server has delivered it. Its next run of the queue is far away, so this shows that the first attempt was not cut off.
 has_mail() {
     grep -q -r "^Subject: $1" /var/mail
 }
@@ -126,4 +126,21 @@ with_a_client_waiting_the_server_outlasts_a_full_disk() {
     journal_has esdb-httpd@logs 'No space left on device'
     rm /var/lib/esdb/small/filler
     eventually is_answered
+}
+
+# This replaces Exim, so it comes last.
+the_subscription_of_the_manual_sends_mail_through_postfix() {
+    local unit='esdb-tail-once@send\x2dmail' path
+    echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
+    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /var/cache/apt/archives/*.deb
+    systemctl start postfix
+    # shellcheck disable=SC2016 # Markdown
+    path=$(sed -n 's/.*For Postfix, the path is `\([^`]*\)`.*/\1/p' /host/installing.md)
+    from_manual installing.md /mail.conf | sed "s|^ReadWritePaths=.*|ReadWritePaths=${path:?}|" | drop_in "$unit" mail
+    systemctl daemon-reload
+
+    place_order order-3
+    systemctl start "$unit"
+    eventually has_mail 'Received order-3'
+    grep -q -r '(Postfix' /var/mail
 }
