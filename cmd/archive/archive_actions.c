@@ -127,10 +127,10 @@ static int take_events(esdb *db, esdb_archive_cursor *c, const struct cmd_archiv
 }
 
 /* A user who names one of several locations expects only a part of the archives there. */
-static void warn_of_missing(const esdb_archive *a, const esdb_archive_cursor *c, const struct cmd_archive_request *r) {
+static void check_whole(const esdb_archive *a, const esdb_archive_cursor *c, const struct cmd_archive_request *r) {
     struct esdb_error why = {0};
     if ((!r->archive || es_archive_is_only_location(a)) && es_archive_cursor_is_whole(c, &why) == 1)
-        es_warn(ES_WARN_MISSING_ARCHIVES, "%s%s", why.text, r->archive ? "" : "; name a location with --archive");
+        es_failure(ES_WARN_MISSING_ARCHIVES, "%s%s", why.text, r->archive ? "" : "; name a location with --archive");
 }
 
 static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *r) {
@@ -153,7 +153,7 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
     if (status == 0 && count == 0)
         status = check_reached(a, &r->q);
     if (status == 0 && !cmd_stdout()->failed)
-        warn_of_missing(a, c, r);
+        check_whole(a, c, r);
     esdb_archive_cursor_explain(c, &x);
     esdb_archive_cursor_close(c);
     cmd_print_flush(cmd_stdout());

@@ -74,7 +74,7 @@ begin_read() {
     rm store/archive/a/80-89.archive
     run -0 esdb-read --with-archive a --since @1092 --count
     run -9 esdb-read --with-archive a --since @1082 --count
-    run -0 esdb-archive read a --since @1082 --count
+    run -9 esdb-archive read a --since @1082 --count
     assert_output --regexp 'versions 80..89 were archived, but are not in'
 }
 
@@ -138,8 +138,9 @@ begin_read() {
     scavenge --archive="$PWD/first" --before-version 8 a
     mv first old
     run_split esdb-archive read a --count
-    assert_equal "$output" 3
+    assert_equal "$status:$output" 9:3
     assert_regex "$stderr" 'versions 3..7 were archived, but are not in .*missing-archives'
+    run -0 esdb-archive read a --count --no-warn missing-archives
     echo "defaults: {retention: {archive: $PWD/old}}" >config.yaml
     export ESDB_CONFIG=$PWD/config.yaml
     run -0 esdb-archive read a --count
