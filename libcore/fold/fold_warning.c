@@ -219,6 +219,14 @@ static bool may_have_folded(const struct deletion_search *search, struct esdb_te
     return may;
 }
 
+/* Once a compaction has taken the first events of a stream, nothing shows whether they came before the range. */
+static bool has_lost_beginning(esdb *db, struct esdb_text stream, const struct es_stream_tombstones *then,
+                               const struct es_stream_tombstones *now) {
+    struct es_event_trace trace;
+    return now->truncated_before > then->first_version &&
+           es_stream_trace(db, stream, then->first_version, &trace, NULL) != 0;
+}
+
 static int check_deletion(void *context, const struct esdb_event *e, struct esdb_error *err) {
     struct deletion_search *search = context;
     const struct esdb_text stream = fmt_name_after(e->stream_id, FMT_META_PREFIX);
@@ -231,10 +239,11 @@ static int check_deletion(void *context, const struct esdb_event *e, struct esdb
         rc = es_tombstones_of(search->db, stream, search->range->as_of + 1, &now, err);
     if (rc == 0)
         rc = esdb_stream_version_at(search->db, stream, search->range->from_position, &last, err);
-    if (rc < 0 || now.deleted_before <= then.deleted_before || last < 0 ||
-        !may_have_folded(search, stream, (uint64_t)last))
+    if (rc < 0 || now.deleted_before <= then.deleted_before)
         return rc;
-    note_flaw(search->flaw, ES_FLAW_DELETED_STREAM, stream);
+    if (has_lost_beginning(search->db, stream, &then, &now) ||
+        (last >= 0 && may_have_folded(search, stream, (uint64_t)last)))
+        note_flaw(search->flaw, ES_FLAW_DELETED_STREAM, stream);
     return 0;
 }
 
