@@ -140,38 +140,6 @@ static void examine(esdb *db, const struct cmd_given *g) {
     es_pool_release(&memory);
 }
 
-/* Returns the first name after $event that is no field of an event. It is absent if there is none, and the search ends where the
- * program gives the variable another value. */
-static struct esdb_text find_absent_field_of_event(struct esdb_text reducer) {
-    for (struct es_jq_words w = {.rest = reducer}; es_jq_words_next(&w);) {
-        if (w.word.kind != ES_JQ_WORD_VARIABLE || !fmt_text_is(w.word.text, "event"))
-            continue;
-        if (es_jq_word_is(w.previous, "as"))
-            break;
-
-        struct es_jq_word next = es_jq_words_peek(&w);
-        struct es_path_step step;
-
-        if (next.kind == ES_JQ_WORD_PATH && es_path_next(&next.text, ES_PATH_JQ, &step) &&
-            es_field_by_name(step.name) == ES_FIELDS)
-            return step.name;
-    }
-    return fmt_text(NULL);
-}
-
-static void examine_reducer(const struct cmd_given *g) {
-    const struct esdb_text name = find_absent_field_of_event(fmt_text(g->value));
-    const int len = (int)name.len;
-
-    if (!name.at)
-        return;
-    if (es_field_for_short_name(name))
-        es_hint("events have no .%.*s; write $event.%s, or $event.data.%.*s for a member of the data", len, name.at,
-                es_field_for_short_name(name), len, name.at);
-    else
-        es_hint("events have no .%.*s; for a member of the data, write $event.data.%.*s", len, name.at, len, name.at);
-}
-
 void cmd_give_hints(esdb *db) {
     static bool is_done;
 
@@ -179,11 +147,7 @@ void cmd_give_hints(esdb *db) {
         return;
     is_done = true;
     for (const struct cmd_given *g = cmd_command_line()->given; g; g = g->next) {
-        if (!es_option_takes_program(g->row))
-            continue;
-        if (fmt_begins(g->row->name, "reduce"))
-            examine_reducer(g);
-        else
+        if (es_option_takes_program(g->row) && !fmt_begins(g->row->name, "reduce"))
             examine(db, g);
     }
 }

@@ -24,19 +24,24 @@ bool es_is_absent_field(const struct es_syntax *s) {
            es_field_by_name(s->last->name) == ES_FIELDS;
 }
 
-const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
-    const struct esdb_text name = s->last->name;
+/* `event` is what stands for the event before the first dot. */
+static const char *describe_name(const char *event, struct esdb_text name, char room[ES_ABSENT_FIELD_ROOM]) {
     const char *field = es_field_for_short_name(name);
     const char *quote = name.len > 0 && es_jq_name_length(name) == name.len ? "" : "\"";
     char step[ES_ABSENT_FIELD_ROOM / 4];
 
     snprintf(step, sizeof step, ".%s%.*s%s", quote, (int)name.len, name.at, quote);
     if (field)
-        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; write .%s, or .data%s for a member of the data", step,
-                 field, step);
+        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; write %s.%s, or %s.data%s for a member of the data",
+                 step, event, field, event, step);
     else
-        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write .data%s", step, step);
+        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write %s.data%s", step,
+                 event, step);
     return room;
+}
+
+const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
+    return describe_name("", s->last->name, room);
 }
 
 /* Advising only .data.status would select the streams that ever had a status, instead of those that have it now. */
@@ -80,6 +85,55 @@ static const struct es_syntax *needed_absent_field(const struct es_syntax *s, un
             break; /* the next part does not get the event */
     }
     return found;
+}
+
+/* ---- the same in a reducer ---- */
+
+static bool is_event_variable(const struct es_syntax *s) {
+    return s->kind == ES_SYNTAX_VARIABLE && fmt_text_is(s->name, "event");
+}
+
+static bool names_event_variable(const struct es_syntax *s, unsigned depth) {
+    bool names = is_event_variable(s) || depth == DEPTH_MAX;
+
+    for (const struct es_syntax *part = s->first; part && !names; part = part->next)
+        names = names_event_variable(part, depth + 1);
+    return names;
+}
+
+static bool gives_event_another_value(const struct es_syntax *s) {
+    if (s->kind == ES_SYNTAX_BIND || s->kind == ES_SYNTAX_LOOP)
+        return names_event_variable(s->first->next, 0);
+    return s->kind == ES_SYNTAX_UNCLEAR || (s->kind == ES_SYNTAX_DEFINE && names_event_variable(s->first, 0));
+}
+
+/* Returns the first name after $event that is no field of an event, and has no alternative; or NULL. */
+static const struct es_syntax *absent_field_of_event(const struct es_syntax *s, unsigned depth) {
+    const struct es_syntax *found = NULL;
+
+    if (s->kind == ES_SYNTAX_INDEX && is_event_variable(s->first) && es_syntax_is_plain_string(s->last))
+        return es_field_by_name(s->last->name) == ES_FIELDS ? s->last : NULL;
+    if (depth == DEPTH_MAX || gives_event_another_value(s))
+        return NULL;
+    for (const struct es_syntax *part = s->first; part; part = part->next) {
+        const struct es_syntax *name = absent_field_of_event(part, depth + 1);
+
+        if (!name && (s->kind == ES_SYNTAX_OR || s->kind == ES_SYNTAX_ALTERNATIVE) && names_event_variable(part, 0))
+            return NULL;
+        found = found ? found : name;
+    }
+    return found;
+}
+
+void es_warn_of_mistakes_in_reducer(struct esdb_text program) {
+    struct es_pool memory = {0};
+    const struct es_syntax_tree tree = es_syntax_parse(program, &memory);
+    const struct es_syntax *name = tree.is_complete ? absent_field_of_event(tree.root, 0) : NULL;
+    char room[ES_ABSENT_FIELD_ROOM];
+
+    if (name)
+        es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the reducer: %s", describe_name("$event", name->name, room));
+    es_pool_release(&memory);
 }
 
 /* ---- = for == ---- */

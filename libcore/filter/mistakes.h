@@ -23,6 +23,9 @@ int es_warn_of_mistakes(const struct esdb_query *q);
  * audience that sums up then hears this advice instead of the cursor's. */
 int es_warn_of_mistakes_before_fold(const struct esdb_query *q);
 
+/* Gives a failure if a reducer takes a member from $event that no event has. */
+void es_warn_of_mistakes_in_reducer(struct esdb_text program);
+
 /* For whoever is about to record the query, or to act on its events. ESDB_EINCOMPLETE: it has a mistake, or the audience has
  * failed for another reason. */
 int es_refuse_mistakes(const struct esdb_query *q, struct esdb_error *err);

@@ -19,6 +19,7 @@
 #include "libcore/base/number.h"
 #include "libcore/filter/libjq/jq_numbers.h"
 #include "libcore/filter/libjq/jq_wire.h"
+#include "libcore/filter/mistakes.h"
 #include "libcore/filter/prune/pruner.h"
 #include "libcore/fold/fold.h"
 #include "libcore/os/tiny_sizes.h"
@@ -125,6 +126,7 @@ int es_fold_reduce_open(esdb_fold *f, struct esdb_error *err) {
     int rc = may_reach_out(f->program) ? compile_alone(f, err) : 0;
     if (rc < 0)
         return rc;
+    es_warn_of_mistakes_in_reducer(f->program);
     f->pruner = es_pruner_open(f->program, ES_JQ_REDUCES);
     rc = f->pruner ? wrap("input as $event | ", f->program, &f->wrapped) : -ENOMEM;
     f->jq.program = es_buffer_text(&f->wrapped);

@@ -111,6 +111,37 @@ refuses() {
     answers 3 esdb-fold --name meant --sum .data.n --no-snapshot
 }
 
+@test "a projection is rebuilt after a deletion, also if the events that it had folded are compacted away" {
+    esdb-stream set --max-count 1 --archive 'a-*'
+    put a-1 '{"n":1}' '{"n":2}'
+    answers 3 esdb-fold --name total 'a-*' --sum .data.n
+    put a-1 '{"n":4}'
+    put a-2 '{"n":8}'
+    esdb-append -q -t T --no-data other
+    esdb-scavenge -q
+    esdb-scavenge -q --erase-selected other -t T # which compacts the active segment too
+    esdb-stream delete a-1
+    answers 8 esdb-fold --name total --sum .data.n
+}
+
+@test "a reducer that takes a field which events lack is refused, and saves nothing" {
+    put a '{"n":1}'
+    start_server
+    for store in "$ESDB_STORE" "$URL"; do
+        run -9 esdb-fold -S "$store" a --save-snapshot --reduce 'if $event.type == "T" then . + 1 else . end'
+        assert_output --partial 'write $event.event_type'
+        run -9 esdb-fold -S "$store" a --name total --reduce '. + ($event.n // 0)'
+        assert_output --partial 'write $event.data.n'
+    done
+    run -4 esdb-snapshot load a
+    run -4 esdb-sub info total
+    answers null esdb-fold a --reduce '$event.n' --no-warn doubtful-argument
+    answers 1 esdb-fold a --reduce '$event.n // $event.data.n'
+    answers 1 esdb-fold a --reduce '$event.data as $event | $event.n'
+    answers 1 esdb-fold a --reduce 'reduce $event.data as $event (0; $event.n)'
+    answers 1 esdb-fold a --reduce 'def f($event): $event.n; f($event.data)'
+}
+
 @test "a reducer fails on a number that is rounded between two events" {
     put a '{"n":9007199254740991}' '{"n":2}' '{"n":-9007199254740991}'
     run_split esdb-fold a --reduce '.sums[0] += $event.data.n'

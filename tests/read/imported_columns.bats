@@ -136,18 +136,16 @@ amounts() {
     hints '--to is before the first event' esdb-read bank --to 2020-01-01
 }
 
-@test "a person hears of an absent key, a limit that cuts a count, and a field that a reducer's event lacks" {
+@test "a person hears of an absent key, and of a limit that cuts a count" {
     bank
     start_server
     for store in "$ESDB_STORE" "$URL"; do
         hints 'has a value for data.N;' esdb-read -S "$store" bank --count-by data.n,data.N
         hints 'use --top N' esdb-read -S "$store" bank --count-by type -n 1
-        hints 'write $event.event_type' esdb-fold -S "$store" bank --reduce '$event.type'
     done
     hints 'were not ranked' esdb-read bank --top 1 --top-by data.n -r -n 1
     assert_silent at_terminal esdb-read bank --count-by data.n -n 2
     assert_silent at_terminal esdb-read bank --count -r -n 2
-    assert_silent at_terminal esdb-fold bank --reduce '$event.data as $event | $event.n'
 }
 
 @test "a strict request doubts a range from a day to the same day" {
