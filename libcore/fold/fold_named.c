@@ -49,13 +49,13 @@ struct named {
     struct es_projection made;
     struct es_buffer data;                  /* of the event that is being saved */
     char saved_init[ES_FOLD_CHECKSUM_ROOM]; /* of the initial state with which the saved one began; empty: unknown */
-    uint64_t delivered; /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
-    bool is_new;        /* this call has created the subscription */
-    bool is_kept;       /* a saved state was loaded */
-    bool is_taken_over; /* it was made with another program, initial state, selector or schemas, so it is saved again */
-    uint64_t schemas_end;      /* the schemas that it is continued with are those of the store when it ended here */
-    bool has_copies;           /* that state may include copies of links */
-    const char *rebuilds;      /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
+    uint64_t delivered;   /* the subscription's count once the loaded state is in it; UINT64_MAX: unknown */
+    bool is_new;          /* this call has created the subscription */
+    bool is_kept;         /* a saved state was loaded */
+    bool is_taken_over;   /* it was kept although something has changed, such as the program, so it is saved again */
+    uint64_t schemas_end; /* the schemas that it is continued with are those of the store when it ended here */
+    bool has_copies;      /* that state may include copies of links */
+    const char *rebuilds; /* why a state that it had cannot be kept; NULL: it is kept, or this is a beginning */
     struct es_fold_flaw *flaw; /* what an earlier try has found wrong with that state; borrowed */
 };
 
@@ -185,6 +185,28 @@ static int take_over(struct named *n, struct esdb_text data, bool schemas_differ
     return schemas_differ ? esdb_end_position(n->db, &n->schemas_end, err) : 0;
 }
 
+/* The link whose new copies take the place of the earlier ones, or "". */
+static const char *recreated_link(const struct named *n) {
+    return n->flaw->kind == ES_FLAW_REPEATED_COPIES ? n->flaw->stream : "";
+}
+
+/* Returns whether the removed events of the users' streams are known to have had other types than the selected ones. */
+static bool has_lost_only_other_types(const struct named *n, bool reads_archives) {
+    const struct esdb_query *q = n->made.query;
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = reads_archives};
+    return q->type_count > 0 && !es_may_select_system(q) && es_range_check(n->db, q, &check, NULL) == 0;
+}
+
+/* ESDB_EINCOMPLETE: events that a rebuild needs are gone. */
+static int check_rebuildable(const struct named *n, struct esdb_error *err) {
+    const esdb_fold *f = n->fold;
+    const bool reads_archives = f->archive.open && !(f->flags & ESDB_FOLD_NO_ARCHIVES);
+    struct esdb_error why = {0};
+    const int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, reads_archives,
+                                             recreated_link(n), &why);
+    return rc == ESDB_EINCOMPLETE && has_lost_only_other_types(n, reads_archives) ? 0 : es_pass_on(err, rc, &why);
+}
+
 /* Uses a state of this subscription, unless its selector was changed afterwards or it is stale. */
 static int take_state(struct named *n, const struct esdb_event *e, struct esdb_error *err) {
     struct esdb_text state = fmt_json_get(e->data, "state");
@@ -214,7 +236,9 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
     if (rc != 0)
         return rc;
     take_init_checksum(n, e->data);
-    if (stale != ES_NOT_STALE)
+    const bool outlasts_undeletion =
+        stale == ES_STALE_BY_UNDELETION && keeps_state && check_rebuildable(n, NULL) == ESDB_EINCOMPLETE;
+    if (stale != ES_NOT_STALE && !outlasts_undeletion)
         n->rebuilds = causes[stale];
     else
         n->rebuilds = schemas_differ && !keeps_state ? after_schema_change : flaws[n->flaw->kind];
@@ -229,6 +253,7 @@ static int take_state(struct named *n, const struct esdb_event *e, struct esdb_e
         n->delivered = UINT64_MAX;
     n->schemas_end = n->made.position;
     rc = keeps_state ? take_over(n, e->data, schemas_differ, err) : 0;
+    n->is_taken_over |= outlasts_undeletion;
     return rc == 0 ? begin_with_state(n, e->data, err) : rc;
 }
 
@@ -404,36 +429,22 @@ static int fold_events(struct named *n, struct esdb_error *err) {
     return es_fold_refuse(f, &what, "--no-snapshot goes on without them", err);
 }
 
-/* The link whose new copies take the place of the earlier ones, or "". */
-static const char *recreated_link(const struct named *n) {
-    return n->flaw->kind == ES_FLAW_REPEATED_COPIES ? n->flaw->stream : "";
-}
-
-/* Returns whether the removed events of the users' streams are known to have had other types than the selected ones. */
-static bool has_lost_only_other_types(const struct named *n, bool reads_archives) {
-    const struct esdb_query *q = n->made.query;
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = reads_archives};
-    return q->type_count > 0 && !es_may_select_system(q) && es_range_check(n->db, q, &check, NULL) == 0;
-}
-
 /* Asked before folding, so that no warning describes a result that never comes. Asked again afterwards, since retention may run
  * until the cursor is open. */
 static int check_rebuilt(struct named *n, struct esdb_error *err) {
     esdb_fold *f = n->fold;
-    const bool reads_archives = f->archive.open && !(f->flags & ESDB_FOLD_NO_ARCHIVES);
     struct esdb_error why = {0}, what = {0};
-    const int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, reads_archives,
-                                             recreated_link(n), &why);
+    const int rc = check_rebuildable(n, &why);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &why);
-    if (has_lost_only_other_types(n, reads_archives))
-        return 0;
     const bool is_of_schemas = n->rebuilds == after_schema_change;
     const char *advice = is_of_schemas ? "--keep-state keeps it too; " STARTS_OVER : STARTS_OVER;
     if (f->flags & ESDB_FOLD_NO_ARCHIVES)
         advice = "without --no-archive, archived events are included; " STARTS_OVER;
     else if (n->rebuilds == flaws[n->flaw->kind])
         advice = "--no-snapshot keeps the state as it is; " STARTS_OVER;
+    else if (n->rebuilds == causes[ES_STALE_BY_UNDELETION])
+        advice = "--keep-state keeps the state as it is; " STARTS_OVER;
     es_fail_stream(
         &what, rc, n->name, "must be rebuilt %s, but %s%s", n->rebuilds, why.text,
         is_of_schemas ? "; it keeps its state if you undo that change with esdb-schema unregister and register" : "");

@@ -114,21 +114,23 @@ static void finish(struct search *s) {
     free(s->names);
 }
 
-static void warn_of_projection(struct esdb_text subject, struct esdb_text name) {
+#define KEEPS_STATE(option) "To keep the state as it is, run the projection once with " option ". "
+
+/* other_ways: sentences that each end with a space. */
+static void warn_of_projection(struct esdb_text subject, struct esdb_text name, const char *other_ways) {
     es_warn(ES_WARN_AFFECTED_CONSUMERS,
-            "%.*s: projection %.*s cannot go on, because it must be rebuilt, and older events were removed. %s",
-            (int)subject.len, subject.at, (int)name.len, name.at, ES_REBUILD_ADVICE);
+            "%.*s: projection %.*s cannot go on, because it must be rebuilt, and older events were removed. %s%s",
+            (int)subject.len, subject.at, (int)name.len, name.at, other_ways, ES_REBUILD_ADVICE);
 }
 
-static int warn_of_projections(esdb *db, struct esdb_text stream,
-                               void (*warn)(struct esdb_text stream, struct esdb_text name), struct esdb_error *err) {
+static int warn_of_projections(esdb *db, struct esdb_text stream, const char *other_ways, struct esdb_error *err) {
     struct es_buffer all = {0};
     int rc = es_saved_projections_load(db, &all, err);
     for (ES_EACH(es_saved_projection, p, all)) {
         if (rc == 0 && p->must_rebuild && es_stream_filter_wants(&p->streams, stream))
             rc = es_saved_projection_check(db, p, err);
         if (p->lacks_events)
-            warn(stream, fmt_text(p->name));
+            warn_of_projection(stream, fmt_text(p->name), other_ways);
     }
     es_saved_projections_release(&all);
     return rc;
@@ -178,7 +180,7 @@ static int warn_of_restored_projections(esdb *from, esdb *to, struct esdb_error 
         rc = es_projection_is_stranded(to, name, &is_stranded, &why);
         rc = rc == ESDB_ECORRUPT ? 0 : es_pass_on(err, rc, &why); /* the restore has reported a lost selector */
         if (is_stranded)
-            warn_of_projection(FMT_TEXT("the restored store"), name);
+            warn_of_projection(FMT_TEXT("the restored store"), name, "");
     }
     free(streams);
     return rc;
@@ -237,16 +239,10 @@ int esdb_snapshot_delete(esdb *db, struct esdb_text stream_id, uint64_t first, u
     return 0;
 }
 
-static void warn_of_projection_of_deleted(struct esdb_text stream, struct esdb_text name) {
-    es_warn(ES_WARN_AFFECTED_CONSUMERS,
-            "%.*s: projection %.*s cannot go on, because it must be rebuilt, and older events were removed. "
-            "To undo the deletion, use esdb-stream undelete. %s",
-            (int)stream.len, stream.at, (int)name.len, name.at, ES_REBUILD_ADVICE);
-}
-
 void es_warn_of_stranded_by_deletion(esdb *db, struct esdb_text stream) {
     struct esdb_error why = {0};
-    if (warn_of_projections(db, stream, warn_of_projection_of_deleted, &why) < 0)
+    if (warn_of_projections(db, stream, "To undo the deletion, use esdb-stream undelete. " KEEPS_STATE("--no-snapshot"),
+                            &why) < 0)
         es_warn(ES_WARN_AFFECTED_CONSUMERS, "cannot tell whether a saved state is affected: %s", why.text);
 }
 
@@ -255,6 +251,6 @@ void es_warn_of_stranded_by_undeletion(esdb *db, struct esdb_text stream, uint64
     struct search s = search_from(db, end);
     examine_with_deleted(&s, stream);
     warn_of_hidden(&s, "does not count for the undeleted stream");
-    es_pass_on(&s.doubt, warn_of_projections(db, stream, warn_of_projection, &why), &why);
+    es_pass_on(&s.doubt, warn_of_projections(db, stream, KEEPS_STATE("--keep-state"), &why), &why);
     finish(&s);
 }

@@ -262,8 +262,13 @@ purge() {
     esdb-stream delete a2
     put a1 4 4
     esdb-fold --name total --no-snapshot
+    local state
+    state=$(esdb-fold --name total)
     warns 'a2: projection total cannot go on' esdb-stream undelete a2
     run -9 esdb-fold --name total
+    assert_output --partial '--keep-state keeps the state'
+    assert_equal "$(esdb-fold --name total --keep-state)" "$state"
+    assert_equal "$(esdb-fold --name total)" "$state"
 }
 
 @test "a restore names the fold whose snapshot a later erasure takes" {
