@@ -47,15 +47,26 @@ struct esdb_text es_snapshot_schema_checksum(const esdb_schemas *schemas, struct
     return fmt_text(out);
 }
 
+/* A schema of version 1 without former names upcasts nothing, just like no schema. */
+static bool is_unchanged(const esdb_schemas *schemas, struct esdb_text type, struct esdb_text recorded) {
+    char room[ES_SCHEMA_CHECKSUM_ROOM];
+    if (fmt_json_string_equal(recorded, es_snapshot_schema_checksum(schemas, type, room)))
+        return true;
+    if (fmt_text_is(type, ES_SNAPSHOT_ALL_TYPES) || !es_schemas_upcast_alike(schemas, NULL, type))
+        return false;
+    snprintf(room, sizeof room, "%016" PRIx64, add_schema(0, &(struct esdb_schema){.event_type = type, .version = 1}));
+    return fmt_json_string_equal(recorded, FMT_TEXT("none")) || fmt_json_string_equal(recorded, fmt_text(room));
+}
+
 bool es_snapshot_schemas_are_unchanged(const esdb_schemas *schemas, struct esdb_text recorded) {
     struct esdb_text key, value;
     struct fmt_json_walk w;
     if (!recorded.at || *recorded.at != '{')
         return false;
     for (fmt_json_walk_init(&w, recorded); fmt_json_next_member(&w, &key, &value);) {
-        char name[FMT_EVENT_TYPE_MAX], room[ES_SCHEMA_CHECKSUM_ROOM];
+        char name[FMT_EVENT_TYPE_MAX];
         struct esdb_text type = {name, fmt_json_decode(key, name, sizeof name)};
-        if (type.len > sizeof name || !fmt_json_string_equal(value, es_snapshot_schema_checksum(schemas, type, room)))
+        if (type.len > sizeof name || !is_unchanged(schemas, type, value))
             return false;
     }
     return true;

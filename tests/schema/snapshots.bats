@@ -34,6 +34,16 @@ multiply() {
     assert_equal "$(started --upcast)" '[null,2]'
 }
 
+@test "a schema that only checks leaves a snapshot usable, when it comes and when it goes" {
+    with_n 1 | esdb-append -q s
+    assert_equal "$(started --upcast --save-snapshot)" '[null,1]'
+    esdb-schema register -q T --version 1 --check check.jq
+    with_n 2 | esdb-append -q s
+    assert_equal "$(started --upcast --save-snapshot)" '[0,2]'
+    esdb-schema unregister T
+    assert_equal "$(started --upcast)" '[1,2]'
+}
+
 @test "a scavenged stream has an upcast state only with the schemas of its snapshot" {
     with_n 1 2 | esdb-append -q s
     multiply T 2
