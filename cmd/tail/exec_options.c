@@ -4,7 +4,9 @@
 #include "cmd/config/config.h"
 #include "cmd/process/served.h"
 #include "cmd/tail/tail.h"
+#include "libcore/base/shell_word.h"
 #include "libcore/options/tools.h"
+#include "libcore/os/spawn.h"
 
 enum {
     BATCH_MAX = 65536,
@@ -69,6 +71,20 @@ static bool ends_with_handler(const struct cmd_args *args) {
     return fmt_begins(word, "./") || fmt_begins(word, "/");
 }
 
+/* The command would be taken for further streams, and the events would be printed instead of handled. */
+static void refuse_command_without_exec(const struct cmd_args *args) {
+    char path[PATH_MAX];
+
+    if (args->behind == 0 || args->behind == args->count || cmd_is_served())
+        return;
+
+    const char *word = args->operands[args->count - args->behind];
+
+    if (es_find_program(word, path) == 0)
+        cmd_usage_error("%s is a command, so put --exec before --; if it is a stream, name it before --",
+                        ES_SHELL_WORD(word));
+}
+
 void cmd_exec_options(struct tail *t, struct cmd_args *args) {
     const char *clients = cmd_is_served() ? cmd_client_variable("COMMAND") : NULL; /* it runs there */
     const struct cmd_given *first = cmd_first_of(es_tail_exec_options);
@@ -85,6 +101,7 @@ void cmd_exec_options(struct tail *t, struct cmd_args *args) {
             cmd_usage_error("--batch needs --exec; to stop after N events, use --limit N");
         if (first)
             cmd_usage_error("%s needs --exec or --exec-loop", first->option);
+        refuse_command_without_exec(args);
         return;
     }
     if (args->behind == 0 && ends_with_handler(args))

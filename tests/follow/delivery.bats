@@ -121,10 +121,14 @@ esdb-tail: try 'esdb-tail --help'"
     done
 }
 
-@test "without --exec, arguments after -- are streams" {
+@test "without --exec, arguments after -- are streams, unless they look like a command" {
     { events 1 s; events 1 t; } | esdb-append -q
     run esdb-tail --until-end s -n 5 -- t
     assert_equal "${#lines[@]}" 2
+    run -2 esdb-tail --name forgetful --once s -- sh -c true
+    assert_output --partial 'sh is a command, so put --exec before --'
+    run -4 esdb-sub info forgetful
+    run -4 esdb-tail --until-end -- sh # no such stream
     run_split esdb-tail --until-end --output -- t
     assert_equal "$status" 2
     assert_regex "$stderr" "'--'"
