@@ -13,12 +13,20 @@ struct cmd_order {
     bool needs_no_ids; /* events lose them, which saves a tenth of the room for the lines of a log */
 };
 
+#define CMD_TIMELINE_STREAMS 64u
+
+struct cmd_last_line {
+    uint64_t stream; /* the checksum of its name */
+    uint64_t position, time_us;
+};
+
 /* All zero: it can only be released. */
 struct cmd_timeline {
     struct cmd_order order;
     struct es_sorter *sorter; /* owned */
     bool has_given;           /* the sorter's first event was given, and may still be in use */
     bool is_context;          /* it was added as such */
+    struct cmd_last_line last_lines[CMD_TIMELINE_STREAMS]; /* that were added, by the checksum of their stream */
 };
 
 /* `purpose` and `advice` are as in struct es_sorter_options. These functions return 0 or -errno. */

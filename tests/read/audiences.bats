@@ -194,6 +194,12 @@ with Store('$ESDB_STORE', no_warn='removed-events') as accepting, Store('$ESDB_S
     heard_by everybody '[time-zone]' esdb-read bare --log-time .data --since 2024-10-27T02:00+01:00
     heard_by nobody esdb esdb-read zoned --log-time .data --since 2024-10-27T02:00+01:00
     heard_by nobody esdb esdb-read bare --log-time .data --since 2024-10-27
+    printf '%s\n' '2024-10-27 02:10:00 c' | esdb-append -q --lines -t Line bare
+    heard_by everybody '[time-zone]' esdb-read bare --log-time .data --since 2024-10-27
+    run -9 esdb-read bare --log-time .data --reverse
+    esdb-read bare --log-time .data --order position
+    printf '2024-10-26 02:%s:00 a\n' 30 10 | esdb-append -q --lines -t Line unsorted
+    esdb-read unsorted zoned --log-time .data
 }
 
 @test "only a person is told what else may have been meant" {
