@@ -1,4 +1,6 @@
 /* ingest_syntax.c: explains input that is not JSON, or is in another encoding. */
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "format/text/encoding.h"
@@ -44,6 +46,8 @@ static const char *remedy_for_bytes(const struct es_ingest *g) {
                     : "; only if no line is in UTF-8, use --encoding windows-1252";
 }
 
+#define CUT_OFF "; the event that begins on line %" PRIu64 " may have been cut off"
+
 /* Reports invalid JSON, and recognizes input in another format. */
 enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, const char *what) {
     const struct es_input *in = &g->in;
@@ -66,6 +70,12 @@ enum es_ingest_result es_ingest_bad_json(struct es_ingest *g, const char *at, co
 
     if (!is_other && is_invalid_utf8(in, at) && es_reads_json(g->o))
         remedy = remedy_for_bytes(g);
+    char cut[sizeof CUT_OFF + 20];
+
+    if (!*remedy && at < in->at + in->end && at > in->at + begin && at[-1] == '\n' && *at == '{') {
+        snprintf(cut, sizeof cut, CUT_OFF, es_input_place(in, begin).line);
+        remedy = cut;
+    }
     if (!es_ingest_refuse_rejected(g, at, at + (at < in->at + in->end)))
         es_ingest_bad(g, at, "invalid JSON: %s%s", what, remedy);
     g->bad.syntax = true;

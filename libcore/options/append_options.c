@@ -182,6 +182,8 @@ static int set_text(const char *value, const char *if_empty, struct esdb_text *o
 static int set_source(struct esdb_import_options *o, const char *value, struct esdb_error *err) {
     const char *colon = strrchr(value, ':');
 
+    if (!*value)
+        return es_fail(err, ESDB_EUSAGE, "it is empty; only a command that gets a single event has ESDB_SOURCE");
     if (!colon || colon == value || !es_digits_parse(fmt_text(colon + 1), &o->source_position))
         return es_fail(err, ESDB_EUSAGE, "'%.300s' must be NAME:POSITION", value);
     if (colon - value > SOURCE_NAME_MAX)

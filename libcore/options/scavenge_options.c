@@ -23,7 +23,7 @@ static const struct es_option rules[] = {
 static const struct es_option erasing[] = {
     {0, "erase", "EVENT_ID", "erase the events with this id; repeatable", .flags = ES_BY_ADDRESS,
      .other_names = "--event-id --event --delete --redact"},
-    {0, "erase-selected", NULL, "like --erase, for the events of PATTERN or --all that pass the filters",
+    {0, "erase-selected", NULL, "like --erase, for the events that pass --match, --tag, --type, --where or --id",
      .flags = ES_BY_ADDRESS, .other_names = "--select --grep --filter"},
     {0, "source", "URI", "with --erase: only CloudEvents of this source", .flags = ES_BY_ADDRESS},
     {0, "reason", "TEXT", "with --erase: the reason to record", .flags = ES_BY_ADDRESS},

@@ -13,6 +13,11 @@ keeps() {
     assert_equal "$2: $(esdb-read "s$SAMPLE" --jq .metadata.n | xargs)" "$2: $1"
 }
 
+@test "without skipping, the message names the line that was cut off" {
+    run -8 esdb-append -q --json -t T s < <(printf '%s\n' '{"n":1}' '{"n":' '{"n":3}' '{"n":4}')
+    assert_output --partial 'the event that begins on line 2 may have been cut off'
+}
+
 @test "wherever a line is cut off, only that line is skipped and named" {
     local length line='{"n":2,"a":[{"b":"c"},true], "d":{}}'
     for ((length = 1; length < ${#line}; length++)); do
