@@ -357,7 +357,7 @@ only_on_stopped_c() {
     wait_for 30 eval 'esdb-read -S a --all --system | grep ClusterRecovered'
     esdb-scavenge -q -S a --erase e3
     holds shared '0 1 2 4 5 6 7 8'
-    esdb-backup -q -S a backup
+    esdb-backup -q -S a --no-archive backup
     esdb-backup -q restore backup copy
     run -3 esdb-archive -S copy delete "$key"
 }

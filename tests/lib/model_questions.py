@@ -183,12 +183,12 @@ class Trace:
 
 @dataclass(frozen=True)
 class Copy:
-    """A backup, and what is restored of it, are the same store"""
+    """A backup, and what is restored of it, are the same store. Without --no-erasures, a restore compacts pending erasures away."""
 
     restored: bool = False
 
     def command(self, model: Model) -> Command:
-        restore = "esdb-backup restore -q bk again && rm -rf bk && mv again bk && " if self.restored else ""
+        restore = "esdb-backup restore -q --no-erasures bk again && rm -rf bk && mv again bk && " if self.restored else ""
         return Command(("sh", "-c", f"rm -rf bk again && esdb-backup -q bk && {restore}esdb-diff -q store bk && esdb-read -S bk --all --no-archive"))
 
     def expected(self, model: Model) -> Answer:
