@@ -24,24 +24,22 @@ bool es_is_absent_field(const struct es_syntax *s) {
            es_field_by_name(s->last->name) == ES_FIELDS;
 }
 
-/* `event` is what stands for the event before the first dot. */
-static const char *describe_name(const char *event, struct esdb_text name, char room[ES_ABSENT_FIELD_ROOM]) {
+const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
+    const struct esdb_text name = s->last->name;
+    const struct esdb_text event = s->first->kind == ES_SYNTAX_VARIABLE ? s->first->text : FMT_TEXT("");
     const char *field = es_field_for_short_name(name);
     const char *quote = name.len > 0 && es_jq_name_length(name) == name.len ? "" : "\"";
     char step[ES_ABSENT_FIELD_ROOM / 4];
 
     snprintf(step, sizeof step, ".%s%.*s%s", quote, (int)name.len, name.at, quote);
     if (field)
-        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; write %s.%s, or %s.data%s for a member of the data",
-                 step, event, field, event, step);
+        snprintf(room, ES_ABSENT_FIELD_ROOM,
+                 "events have no %s; write %.*s.%s, or %.*s.data%s for a member of the data", step, (int)event.len,
+                 event.at, field, (int)event.len, event.at, step);
     else
-        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write %s.data%s", step,
-                 event, step);
+        snprintf(room, ES_ABSENT_FIELD_ROOM, "events have no %s; for a member of the data, write %.*s.data%s", step,
+                 (int)event.len, event.at, step);
     return room;
-}
-
-const char *es_describe_absent_field(const struct es_syntax *s, char room[ES_ABSENT_FIELD_ROOM]) {
-    return describe_name("", s->last->name, room);
 }
 
 /* Advising only .data.status would select the streams that ever had a status, instead of those that have it now. */
@@ -107,20 +105,20 @@ static bool gives_event_another_value(const struct es_syntax *s) {
     return s->kind == ES_SYNTAX_UNCLEAR || (s->kind == ES_SYNTAX_DEFINE && names_event_variable(s->first, 0));
 }
 
-/* Returns the first name after $event that is no field of an event, and has no alternative; or NULL. */
+/* Returns the first step from $event that names no field of an event, and has no alternative; or NULL. */
 static const struct es_syntax *absent_field_of_event(const struct es_syntax *s, unsigned depth) {
     const struct es_syntax *found = NULL;
 
     if (s->kind == ES_SYNTAX_INDEX && is_event_variable(s->first) && es_syntax_is_plain_string(s->last))
-        return es_field_by_name(s->last->name) == ES_FIELDS ? s->last : NULL;
+        return es_field_by_name(s->last->name) == ES_FIELDS ? s : NULL;
     if (depth == DEPTH_MAX || gives_event_another_value(s))
         return NULL;
     for (const struct es_syntax *part = s->first; part; part = part->next) {
-        const struct es_syntax *name = absent_field_of_event(part, depth + 1);
+        const struct es_syntax *field = absent_field_of_event(part, depth + 1);
 
-        if (!name && (s->kind == ES_SYNTAX_OR || s->kind == ES_SYNTAX_ALTERNATIVE) && names_event_variable(part, 0))
+        if (!field && (s->kind == ES_SYNTAX_OR || s->kind == ES_SYNTAX_ALTERNATIVE) && names_event_variable(part, 0))
             return NULL;
-        found = found ? found : name;
+        found = found ? found : field;
     }
     return found;
 }
@@ -128,11 +126,11 @@ static const struct es_syntax *absent_field_of_event(const struct es_syntax *s, 
 void es_warn_of_mistakes_in_reducer(struct esdb_text program) {
     struct es_pool memory = {0};
     const struct es_syntax_tree tree = es_syntax_parse(program, &memory);
-    const struct es_syntax *name = tree.is_complete ? absent_field_of_event(tree.root, 0) : NULL;
+    const struct es_syntax *field = tree.is_complete ? absent_field_of_event(tree.root, 0) : NULL;
     char room[ES_ABSENT_FIELD_ROOM];
 
-    if (name)
-        es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the reducer: %s", describe_name("$event", name->name, room));
+    if (field)
+        es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT, "in the reducer: %s", es_describe_absent_field(field, room));
     es_pool_release(&memory);
 }
 
