@@ -139,7 +139,7 @@ static void decode(const struct es_sorter *s, const char *at, struct es_sort_key
             memcpy(&len, at, sizeof len);
             at += sizeof len;
         }
-        texts[i] = first == ABSENT ? (struct esdb_text){0} : (struct esdb_text){at, len};
+        texts[i] = first == ABSENT ? fmt_text(NULL) : (struct esdb_text){at, len};
         at += texts[i].len;
     }
 }

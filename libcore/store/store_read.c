@@ -68,7 +68,7 @@ int esdb_seen(esdb *db, const struct esdb_query *q, char **out, struct esdb_erro
     int rc = es_begin_read(db, (struct esdb_text){0}, err);
     if (rc == 0)
         rc = esdb_end_position(db, &end, err);
-    return rc < 0 ? rc : write_condition(db, q, q->as_of < end ? q->as_of + 1 : end, out, err);
+    return rc != 0 ? rc : write_condition(db, q, q->as_of < end ? q->as_of + 1 : end, out, err);
 }
 
 /* Finds the end of the store, which must be at least `least`. The caller may have read on a node that is ahead of this one. */
