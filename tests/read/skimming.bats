@@ -4,12 +4,12 @@ load ../lib/load
 
 # The C library, which esdb asks about AVX2, reports this level of the processor only with it.
 sees_avx2() {
-    env "$@" ld.so --help | grep -q 'x86-64-v3 (supported'
+    ld.so --help | grep -q 'x86-64-v3 (supported'
 }
 
 @test "random searches give the same answers with AVX2 and without it, when nothing is skimmed" {
     sees_avx2 || skip 'this processor never skims'
-    run ! sees_avx2 GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2
+    GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2 run ! sees_avx2
     local events=30000
     [ -z "${SANITIZE:-}" ] || events=2000 # the tiny sizes make up for it
     "$REPO/tests/read/compare_searches.py" --searches 100 --events "$events" \
