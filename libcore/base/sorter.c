@@ -1,5 +1,6 @@
 /* sorter.c: see sorter.h. */
 #include "libcore/base/sorter.h"
+#include "format/text/compare.h"
 
 #include <assert.h>
 #include <stdlib.h>
