@@ -45,7 +45,7 @@ class Model:
     lost: set = field(default_factory=set)  # (saver, stream): that state cannot be computed
     saved: set = field(default_factory=set)  # (saver, stream): the store has a snapshot of it
     gapped: set = field(default_factory=set)  # streams that a restore may have left with a gap, as it has said
-    given_up: set = field(default_factory=set)  # events without which the projection has started over
+    given_up: set = field(default_factory=set)  # events without which the projection has started over, or was kept
 
 
 def options(reader, edits):
@@ -373,9 +373,10 @@ class World:
     def undelete(self, stream=None):
         stream = stream or self.random.choice(STREAMS)
         if self.model.deleted[stream]:
-            self.model.deleted[stream] = 0
+            undeleted, self.model.deleted[stream] = self.model.events[stream][:self.model.deleted[stream]], 0
             result = self.call('esdb-stream', 'undelete', stream)
             if 'projection total cannot go on' in result.stderr:
+                self.model.given_up.update(undeleted)  # the advice keeps the state as it is
                 self.scenarios.add('undeletion-stops-projection')
             self.check(result, [stream], self.unsaved())
 
