@@ -62,6 +62,23 @@ static int add_discarded(struct es_snapshot_kinds *k, const struct esdb_event *e
     return add_kind(k, kind) < 0 ? es_fail(err, -ENOMEM, "snapshots") : 0;
 }
 
+/* A load of an aggregate looks only at the last snapshot that was saved for a version, even if that does not fit. The versions of a
+ * walk usually fall, so the list is rarely searched far. */
+static bool is_shadowed(const struct es_snapshot_kinds *k, uint64_t end) {
+    const uint64_t *ends = (const void *)k->unfit.at;
+    for (size_t i = k->unfit.len / sizeof *ends; i > 0 && end >= k->lowest_unfit; i--)
+        if (ends[i - 1] == end)
+            return true;
+    return false;
+}
+
+/* 0 or -ENOMEM. */
+static int note_unfit(struct es_snapshot_kinds *k, uint64_t end) {
+    if (k->unfit.len == 0 || end < k->lowest_unfit)
+        k->lowest_unfit = end;
+    return es_buffer_add(&k->unfit, &end, sizeof end);
+}
+
 static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e, const struct fmt_snapshot *s,
                         struct esdb_error *err) {
     const struct es_snapshot_place place = {s->version + 1, e->version, e->position};
@@ -83,12 +100,13 @@ static int add_snapshot(struct es_snapshot_kinds *k, const struct esdb_event *e,
     }
     if (id.saver == ES_SAVER_UNNAMED && es_buffer_add(&k->by_programs, &place, sizeof place) < 0)
         return es_fail(err, -ENOMEM, "snapshots");
-    /* A load of an aggregate looks only at the last snapshot that was saved for a version. */
-    const bool is_shadowed = kind->is_aggregate && place.end == kind->latest.end && place.record != kind->latest.record;
-    if (place.end > kind->fitting.end && !is_shadowed)
-        rc = fits_schemas(k, &id, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
+    if (place.end <= kind->fitting.end || (kind->is_aggregate && is_shadowed(k, place.end)))
+        return 0;
+    rc = fits_schemas(k, &id, &(struct esdb_snapshot){.position = e->position, .metadata = s->metadata}, err);
     if (rc == 1)
         kind->fitting = place;
+    else if (rc == 0 && kind->is_aggregate && note_unfit(k, place.end) < 0)
+        return es_fail(err, -ENOMEM, "snapshots");
     return rc < 0 ? rc : 0;
 }
 
@@ -110,7 +128,7 @@ int es_snapshot_kinds_collect(struct es_snapshot_kinds *k, struct es_snapshot_wa
     struct esdb_event e;
     struct fmt_snapshot s;
     int rc;
-    k->list.len = k->by_programs.len = 0;
+    k->list.len = k->by_programs.len = k->unfit.len = 0;
     es_pool_release(&k->texts);
     k->begin = es_stream_begin(w->stream, &w->tombstones);
     k->first = w->tombstones.truncated_before;
@@ -214,6 +232,7 @@ int es_snapshot_kinds_have_events(const struct es_snapshot_kinds *k, struct esdb
 void es_snapshot_kinds_release(struct es_snapshot_kinds *k) {
     es_buffer_release(&k->list);
     es_buffer_release(&k->by_programs);
+    es_buffer_release(&k->unfit);
     es_pool_release(&k->texts);
     esdb_schemas_close(k->schemas);
     k->schemas = NULL;

@@ -39,7 +39,9 @@ struct es_snapshot_kinds {
 
     struct es_pool texts;
     struct es_buffer by_programs; /* struct es_snapshot_place: neither a fold's nor an aggregate's */
-    esdb_schemas *schemas;        /* NULL: not needed yet */
+    struct es_buffer unfit;       /* uint64_t: the ends of the aggregates' snapshots that do not fit the schemas */
+    uint64_t lowest_unfit;
+    esdb_schemas *schemas; /* NULL: not needed yet */
 };
 void es_snapshot_kinds_release(struct es_snapshot_kinds *k);
 

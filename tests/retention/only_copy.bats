@@ -230,6 +230,18 @@ purge() {
     warns 'a: a program cannot go on, because its snapshot was made with other schemas' esdb-schema unregister T
 }
 
+@test "a scavenge does not rely on an aggregate's older snapshot that one with other schemas has replaced" {
+    put a 1 2
+    aggregate a
+    esdb-schema register T --version 2 --step-jq 1=.
+    aggregate a
+    put a 3 4
+    aggregate a
+    esdb-schema unregister T
+    run -9 esdb-scavenge -q --keep 1 a
+    assert_equal "$(aggregate a)" 4
+}
+
 @test "a scavenge relies on a snapshot that was made with other schemas only if it is told to, and then warns" {
     put a 1 3
     upcasting --save-snapshot a
