@@ -40,7 +40,7 @@ pause_before_first_append() {
 
 # bats test_tags=quick
 @test "the snapshots of many streams take few syncs, and the next run saves only those that are due" {
-    strace -f -qq -o syncs -e trace=fsync,fdatasync "${SAVE[@]}" >printed
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -f -qq -o syncs -e trace=fsync,fdatasync "${SAVE[@]}" >printed
     assert_equal "$(lines_of printed)" "$STREAMS"
     assert [ "$(lines_of syncs)" -le 10 ]
     assert_states "$STREAMS"
