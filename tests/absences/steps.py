@@ -131,14 +131,15 @@ class Steps:
 
     def set_policy(self) -> None:
         if self.model.policies and self.chance(0.3):
-            pattern, count, age = self.random.choice(list(self.model.policies)), 0, '0'
-        else:
-            pattern = self.some_policy_pattern()
-            count, age = self.random.choice([(2, '0'), (5, '0'), (1000, '0'), (3, '36500d'), (0, '36500d'), (0, '1us')])
+            pattern = self.random.choice(list(self.model.policies))
+            self.change('stream', 'set', '--remove', pattern)
+            del self.model.policies[pattern]
+            self.model.size_limits.pop(pattern, None)
+            return
+        pattern = self.some_policy_pattern()
+        count, age = self.random.choice([(2, '0'), (5, '0'), (1000, '0'), (3, '36500d'), (0, '36500d'), (0, '1us')])
         self.change('stream', 'set', '--max-count', str(count), '--max-age', age, pattern)
         self.model.policies[pattern] = Policy(count, AGES_US[age])
-        if self.model.policies[pattern] == Policy():
-            del self.model.policies[pattern]
 
     def set_size_limit(self) -> None:
         """No store reaches these limits."""

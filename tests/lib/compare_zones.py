@@ -31,6 +31,7 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 WITHOUT_AVX2 = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2'}
 HANGS_S = 300
 SEARCHES_PER_STORE = 500
+ALL_EXPLAINED = 100  # of the later searches, every tenth is
 # Groups of tiny sizes (libcore/os/tiny_sizes.h). A reader with another plan would meet other damage, so both twins get the same.
 TINY_ZONES, EARLY_THREADS = 1 << 24, 1 << 11 | 1 << 13
 
@@ -191,9 +192,10 @@ class Comparison:
             self.sizes = self.rng.getrandbits(24) | self.rng.choice([0, EARLY_THREADS]) | TINY_ZONES
         is_allowed, expected, actual = self.is_allowed(command, store)
         self.counts[f'status {expected.status}'] += 1
-        if number % 10 == 0:
+        if number < ALL_EXPLAINED or number % 10 == 0:
+            self.counts['explained'] += 1
             explanation = self.run('zoned', [*command, '--explain=json']).messages
-            self.counts['of a tenth skip'] += any(json.loads(line)['zones_skipped'] for line in explanation.splitlines() if line[:1] == b'{')
+            self.counts['explained as skipping'] += any(json.loads(line)['zones_skipped'] for line in explanation.splitlines() if line[:1] == b'{')
         if not is_allowed:
             print(f'search {number} differs: TINY_SIZES={self.sizes} {shlex.join(command)}')
             for name, answer in ('expected', expected), ('actual', actual):
@@ -212,7 +214,7 @@ def compare(given: argparse.Namespace) -> bool:
     print(f'{given.searches} searches agree: {dict(sorted(comparison.counts.items()))}')
     counts = comparison.counts
     has_merged = counts['merged segments'] > 0 or not given.tiny
-    return counts['status 0'] > given.searches // 4 and counts['of a tenth skip'] > given.searches // 50 and has_merged
+    return counts['status 0'] > given.searches // 4 and counts['explained as skipping'] > counts['explained'] // 5 and has_merged
 
 
 def main() -> int:

@@ -111,7 +111,13 @@ def redone(span: Span, again: Span) -> Span:
     return span if span.end <= again.start else again._replace(start=min(span.start, again.start))
 
 
-def check_report(world: World, result: Result, losses: Losses) -> None:
+def names_absent_directory(world: World, result: Result) -> bool:
+    """The archives of the restored time are put back only afterwards."""
+    named = re.search(r'restored without the archives of (\S+),', result.err)
+    return bool(named) and not secrets_in(world, named[1], '.archive')
+
+
+def check_report(world: World, result: Result, losses: Losses, lacks_directory: bool) -> None:
     world.last_question = ''
     said = result.err.replace(f'link {COPIES} may miss', '')  # such a line is about the link's source
     named = {stream for stream in (*STREAMS, COPIES) if stream.removeprefix('$link:') in said}
@@ -123,7 +129,7 @@ def check_report(world: World, result: Result, losses: Losses) -> None:
         world.complain('a restore names a stream that lacks nothing', f'{sorted(named - losses.possible)}, {result}')
     if losses.removed and result.status != 9:
         world.complain('a restore that lacks events exits with status 0', f'{sorted(losses.removed)}, {result}')
-    if result.status == 9 and not losses.possible and not tells_of_jobs(result):
+    if result.status == 9 and not losses.possible and not tells_of_jobs(result) and not lacks_directory:
         world.complain('a restore that lacks nothing exits with status 9', result)
 
 
@@ -160,6 +166,7 @@ class Restore(Step):
         takes_erasures = self.takes_erasures and self.source != 's' and (world.store.continues(source.history) or not world.has_unmarked_fork)
         result, end = self.restore(world, source.history, ['--erasures', 's'] * (takes_erasures and self.number % 2), takes_erasures)
         world.require(result, 'a restore', 0, 9)
+        lacks_directory = names_absent_directory(world, result)
         world.counts['restores'] += 1
         world.told += result.err
         state = self.state_at(world, source, end)
@@ -183,7 +190,7 @@ class Restore(Step):
             losses.possible.add(STREAMS[0])
         if has_undated_miss(state, past) and f'link {COPIES} may miss' in result.err:
             losses.possible.add(STREAMS[0])
-        check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()))
+        check_report(world, result, losses if self.to and end < source.history.end else losses._replace(erased=set()), lacks_directory)
         if self.to:
             check_jobs_go_on(world, 's')
         repeat_later_changes(world, end)

@@ -293,7 +293,7 @@ class World:
         if listed := self.call('esdb-archive', 'list', '--json', stream, statuses=(0, NOT_FOUND)).stdout.splitlines():
             oldest = json.loads(listed[0])
             is_outside = (self.work / self.cold / oldest['key']).exists()
-            self.call('esdb-archive', 'delete', *[f'--archive={self.work / self.cold}'] * is_outside, oldest['key'])
+            self.call('esdb-archive', 'delete', '--no-require-snapshot', *[f'--archive={self.work / self.cold}'] * is_outside, oldest['key'])
             self.destroy(stream, self.model.events[stream][oldest['from']:oldest['to'] + 1])
 
     def scavenge_everywhere(self, *options, statuses=(0,)):
