@@ -7,7 +7,7 @@ load ../lib/load
     new_store store
     awk 'BEGIN { srand(1); for (i = 0; i < 6000; i++) printf "{\"stream_id\":\"s-%d\",\"event_type\":\"T\",\"data\":%d}\n", rand() * 200, i }' |
         esdb-append -q
-    strace -qq -o reads -e trace=pread64 esdb-tail --all --once --name n --exec-loop --window 64 --workers 4 -- python3 -IS -uc '
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -qq -o reads -e trace=pread64 esdb-tail --all --once --name n --exec-loop --window 64 --workers 4 -- python3 -IS -uc '
 import sys
 with open("handled", "a", buffering=1) as handled:
     for line in sys.stdin:

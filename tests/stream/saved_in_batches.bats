@@ -32,7 +32,7 @@ pause_before_first_append() {
     local save=(sh -c 'exec "$@" >printed 2>errors' sh "${SAVE[@]}")
     cp -a store trial
     esdb-append -q -S ./trial other -t T --no-data # the first writer of a copy takes further locks
-    strace -qq -o trial.calls -e trace=fcntl "${save[@]}" -S ./trial
+    ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 strace -qq -o trial.calls -e trace=fcntl "${save[@]}" -S ./trial
     pause_after fcntl "$(awk '/F_WRLCK/ { print NR; exit }' trial.calls):error=EAGAIN" "${save[@]}"
     grep -q 'F_WRLCK.*INJECTED' paused.calls
     assert_equal "$(saved)" 0
