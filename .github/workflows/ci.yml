@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     container:
-      image: debian:trixie # the other jobs wait for this one, so it must not need Debian 12's backports
+      image: gcc:16
       options: --init
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
@@ -23,6 +23,9 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: make precheck WERROR=1 CFLAGS=-g0
 
   ci:
@@ -32,10 +35,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        debian: [bookworm, trixie]
         part: [lint, check, check-rest, interop, torture, fuzz, sanitizers]
     container:
-      image: debian:${{ matrix.debian }}
+      image: gcc:16
       # Tests mount small disks and make network namespaces; --init collects the processes that they kill.
       options: --init --privileged
     steps:
@@ -45,7 +47,32 @@ jobs:
           fetch-depth: 0 # tests/compat builds a released version
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: .ci/run ${{ matrix.part }}
+
+  # The README's commands with the compilers of Debian.
+  debian:
+    needs: precheck
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [bookworm, trixie]
+    container:
+      image: debian:${{ matrix.debian }}
+      options: --init --privileged
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - run: make demo
+      - run: make check
 
   # The README's commands as an ordinary user, beside a libraft that is too old for esdb-raftd.
   ubuntu:

@@ -19,7 +19,7 @@ jobs:
       matrix:
         stage: [threads, torture]
     container:
-      image: debian:trixie
+      image: gcc:16
       # Tests mount small disks and make network namespaces; --init collects the processes that they kill.
       options: --init --privileged
     steps:

@@ -154,7 +154,7 @@ static void assert_same_place(struct esdb_text a, struct esdb_text b) {
 static void the_brief_decoder_agrees_with_the_full_one(void **state) {
     struct fmt_event_shape shape = {0};
     unsigned char bytes[256] = {0};
-    struct fmt_event brief, full;
+    struct fmt_event brief = {}, full;
     (void)state;
     assert_false(fmt_event_decode_briefly(bytes, sizeof bytes, &shape, &brief));
     for (unsigned round = 0; round < 20000; round++) {
