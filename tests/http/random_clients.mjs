@@ -42,7 +42,7 @@ async function* piecesOf(chunks) {
 // By default fetch closes a connection that was idle for four seconds, as one of its pool is while a slow server answers on another.
 async function keepConnections() {
     await fetch('data:,');
-    const key = Symbol.for('undici.globalDispatcher.1');
+    const key = Symbol.for('undici.globalDispatcher.2');
     return new globalThis[key].constructor({keepAliveTimeout: TIMEOUT_MS});
 }
 const dispatcher = client === 'fetch' ? await keepConnections() : undefined;

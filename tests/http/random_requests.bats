@@ -8,7 +8,7 @@ load ../lib/http
 # bats test_tags=connection
 @test "common clients get the right answers to random requests, over connections that stay open" {
     clients=(http.client requests curl)
-    if node -e fetch 2>/dev/null; then clients+=(http fetch); fi
+    if node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null; then clients+=(http fetch); fi
     esdb-token keygen admin.key | xargs esdb-token trust
     TOKEN=$(esdb-token issue --key admin.key --ttl 12h --allow '*=*')
     start_server --allow-origin https://shop.example
