@@ -1,6 +1,7 @@
 /* context.c: see context.h. */
 #include "cmd/read/context.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
