@@ -131,7 +131,7 @@ static inline unsigned es_consumer_seek_flags(const struct es_consumer *c) {
 }
 
 static inline bool es_consumer_stopped(const struct es_consumer *c) {
-    return c->o->stop && *c->o->stop;
+    return c->o->stop && __atomic_load_n(c->o->stop, __ATOMIC_RELAXED); /* another thread may set it */
 }
 
 /* At its limit, a consumer reads no further event, so its checkpoint stays before the next one. */
