@@ -49,3 +49,11 @@ teardown() {
     esdb-backup restore 'exec:esdb-rclone safe:shop' back
     esdb-diff shop back
 }
+
+@test "a backup and archives that rclone puts on a local disk are closed to other users" {
+    umask 022
+    esdb-scavenge -q --keep 1 --no-require-snapshot --archive="exec:esdb-rclone $PWD/cold" a
+    esdb-backup -q --follow --once --no-archive "exec:esdb-rclone $PWD/pieces"
+    assert_equal "$(stat -c %a cold pieces | xargs)" '750 750'
+    assert_silent find cold pieces -perm /o=rwx
+}
