@@ -110,7 +110,7 @@ static bool may_reach_out(struct esdb_text program) {
 static void compile_natively(esdb_fold *f) {
     struct es_buffer text = {0};
     if (wrap(".data.event as $event | .data.state | ", f->program, &text) == 0)
-        es_jq_native_init(&f->native.reducer, es_buffer_text(&text), ES_KEEPS_LONG_INTEGERS);
+        es_jq_native_init(&f->native.reducer, es_buffer_text(&text), ES_DEFERS_LONG_INTEGERS);
     es_buffer_release(&text);
 }
 

@@ -56,6 +56,10 @@ FORMS = {
                 'if #B then #R else #R end', '.c += 1 | map_values(values)'],
     'long reducer': ['.sum += #I.data.n', '.[#I.data.s] += #I.data.m | .last = #I.data', '.["\\(#I.version % 70)"] += #I.data.n',
                      '.mean = (.mean + #I.data.n) / 2 | .seen[#I.data.s] = #I.data.m'],
+    'reducer of long integers': ['.last = (#I.data.digits | tonumber | tostring)',
+                                 '.[#I.data.digits | fromjson | tojson] += 1',
+                                 '.count += (if (#I.data.digits | tonumber) > 12345678901234567890 then 1 else 0 end)',
+                                 '.last = "\\(12345678901234567891)" | .sum += #I.data.n'],
 }
 FORMS |= {'T': FORMS['step'], 'W': FORMS['wrong step'], 'R': FORMS['reducer']}
 
@@ -174,7 +178,8 @@ class Comparison:
             self.counts.update(states=folded.stdout.count('\n'))
         events = (f'{{"stream_id":"long","event_type":"L","data":{make_data(self.rng, 0)}}}\n' for _ in range(LONG_STREAM))
         self.old.run(self.store, 'esdb-append', '-q', text=''.join(events), check=True)
-        self.run_both('esdb-fold', 'long', '--skip-invalid', '--reduce', make_program(self.rng, 'long reducer', '$event'))
+        for kind in 'long reducer', 'reducer of long integers':
+            self.run_both('esdb-fold', 'long', '--skip-invalid', '--reduce', make_program(self.rng, kind, '$event'))
 
 
 def without_place(line: str) -> str:
