@@ -67,7 +67,7 @@ struct es_fold_state {
     bool is_taken_over;        /* it began with a snapshot of the former kind, or is saved to release that kind */
     bool lacked_zone;          /* it began with a snapshot that depends on a time zone, but does not say on which */
     bool was_replaced;         /* another fold has taken over from its kind, so only a new snapshot is protected */
-    bool is_in_window;         /* reducing: it counts in `states_size` of the window that is being filled */
+    size_t size_in_window;     /* reducing: what it adds to `states_size` of the window that is being filled */
     struct es_buffer *schemas; /* that its events were upcast with, for its snapshot; owned; NULL: none */
     union {
         struct es_tagged tagged;

@@ -24,8 +24,8 @@
 #include "libcore/fold/fold.h"
 #include "libcore/os/tiny_sizes.h"
 
-#define WINDOW_SIZE (1u << 20) /* of whole events, at least */
-#define WINDOW_PER_STATE 4u /* so many times as large as its states, which may still grow by the window that was sent */
+#define WINDOW_SIZE (1u << 20)                             /* of whole events, at least */
+#define WINDOW_PER_STATE 4u                                /* so many times as large as its states */
 #define WINDOW_MEMORY_MAX (32u << 20)                      /* however large its states are */
 #define LINE_SIZE_MAX (ES_JQ_BATCH_MAX - ES_JQ_BATCH_SIZE) /* a batch that is not full has room for such a line */
 #define RETRIED_ALONE_MAX (4u << 10) /* a state that costs about as much to send as the wait for an answer */
@@ -334,7 +334,7 @@ static int finish_sent(esdb_fold *f, struct esdb_error *err) {
 /* Sends all items of a state. If they do not fit into one line, they are left to retry_failed(), which waits for each part. */
 static int send_items(esdb_fold *f, struct group all, struct esdb_error *err) {
     struct item *item = items_of(&f->sent) + all.first;
-    f->state[item->state].is_in_window = false;
+    f->state[item->state].size_in_window = 0;
     if (group_at(f, all.first, all.count).count == all.count)
         return reduce(f, all, false, err);
     for (size_t i = 0; i < all.count; i++)
@@ -376,10 +376,9 @@ static struct esdb_text find_inexact(const struct esdb_event *e, struct esdb_tex
 }
 
 static void count_state(struct es_fold_window *w, struct es_fold_state *s) {
-    if (s->is_in_window || !is_large(s))
-        return;
-    s->is_in_window = true;
-    w->states_size += s->json.len;
+    w->states_size -= s->size_in_window;
+    s->size_in_window = is_large(s) ? s->json.len : 0;
+    w->states_size += s->size_in_window;
 }
 
 static bool is_full(const struct es_fold_window *w) {
@@ -410,7 +409,11 @@ int es_fold_reduce_put(esdb_fold *f, uint32_t state, const struct esdb_event *e,
         return es_fail(err, -ENOMEM, "fold");
     w->whole_size += es_jq_whole_size(e);
     count_state(w, &f->state[state]);
-    return is_full(w) ? send_filled(f, err) : 0;
+    if (!is_full(w))
+        return 0;
+    const int rc = finish_sent(f, err);
+    count_state(w, &f->state[state]); /* it may have grown in the window that was sent */
+    return rc == 0 && is_full(w) ? send_filled(f, err) : rc;
 }
 
 int es_fold_reduce_flush(esdb_fold *f, struct esdb_error *err) {

@@ -217,6 +217,16 @@ static void a_large_state_is_sent_less_often(void **state) {
     esdb_fold_close(f);
 }
 
+/* Each event adds more to the state than it takes itself, so three windows suffice, of which each is far larger than the last. */
+static void windows_keep_up_with_a_growing_state(void **state) {
+    esdb_fold *f = fold_numbers(".[$event.data.n] = \"x\" * 40", 0, 100000);
+
+    (void)state;
+    assert_int_equal(f->state[0].json.len, 43 * 100000 + 1);
+    assert_in_range(f->jq.asked, 1, 3);
+    esdb_fold_close(f);
+}
+
 static void failing_events_are_found_without_sending_a_large_state_for_each_other_one(void **state) {
     esdb_fold *f =
         fold_numbers("if . == null then [\"x\" * 10000, 0] elif $event.data.n | IN(777, 778, 4000) then error(\"no\") "
@@ -237,6 +247,7 @@ int main(void) {
         cmocka_unit_test(libjq_continues_from_the_unchanged_state),
         cmocka_unit_test(a_small_state_stays_native_and_a_large_one_goes_on_in_libjq),
         cmocka_unit_test(a_large_state_is_sent_less_often),
+        cmocka_unit_test(windows_keep_up_with_a_growing_state),
         cmocka_unit_test(failing_events_are_found_without_sending_a_large_state_for_each_other_one),
     };
     struct test_store store;
