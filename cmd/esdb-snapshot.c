@@ -41,6 +41,7 @@ static const struct cmd_tool tool = {
         "exit 4: no such stream. A later snapshot of the same version replaces the earlier one.\n"
         "The maximum size is 64 MiB, and 16 MiB as stored (compressed if that helps).\n"
         "load prints the state of the highest version: JSON on one line, other bytes unchanged; exit 4 if none.\n"
+        "If a program saves snapshots of the stream, load and exists pass over those of folds, unless --at names one.\n"
         "list prints JSON objects, one per line, or a table on a terminal, highest version first.\n"
         "Each kind of snapshot holds its events back until it saves again or is deleted. KIND is the field fold of\n"
         "the metadata, aggregate for loaded aggregates, or program for all others.\n"

@@ -42,8 +42,10 @@ struct esdb_snapshot_query {
     bool no_state;                     /* do not load the state */
 };
 
-/* Loads a snapshot. Release *out with esdb_snapshot_release(). ESDB_ENOTFOUND: no such snapshot. ESDB_ECORRUPT: its
- * event is damaged, it cannot be decompressed, or its state should be JSON but is not. */
+/* Loads a snapshot. If a program saves snapshots of the stream, those of folds are passed over, with two exceptions for a
+ * query of one version: as_of is the position of the fold's snapshot, or the version is above 0 and no program has saved it.
+ * Release *out with esdb_snapshot_release(). ESDB_ENOTFOUND: no such snapshot. ESDB_ECORRUPT: its event is damaged, it
+ * cannot be decompressed, or its state should be JSON but is not. */
 ESDB_API int esdb_snapshot_load(esdb *db, struct esdb_text stream_id, const struct esdb_snapshot_query *q,
                                 struct esdb_snapshot *out, struct esdb_error *err);
 

@@ -74,7 +74,7 @@ static int limit_to_snapshot(const struct past *p, struct esdb_text stream, uint
     int rc = es_newest_snapshot(p->db, stream, &newest, &ever, err);
     if (rc < 0 || !ever)
         return rc;
-    rc = esdb_snapshot_load(p->db, stream, &q, &then, &why);
+    rc = es_snapshot_find(p->db, stream, &q, NULL, NULL, &then, &why);
     *before = rc == 0 ? MIN(*before, then.version + 1) : 0;
     if (rc == 0)
         esdb_snapshot_release(&then);

@@ -1,4 +1,4 @@
-/* choose.h: the snapshot from which a fold or an aggregate continues.
+/* choose.h: the snapshot from which a fold, an aggregate or another program continues.
  *
  * A reader gets the highest snapshot that concerns it and fits. If another program has saved that one, its state may have another
  * form, so it gives way to the reader's own highest one, provided that the events between them are there. A snapshot whose saver is
@@ -21,5 +21,11 @@ struct es_snapshot_reader {
 /* Chooses among the wanted snapshots. *out must be empty, and stays so if there is none. */
 int es_snapshot_choose(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *wanted,
                        const struct es_snapshot_reader *reader, struct esdb_snapshot *out, struct esdb_error *err);
+
+/* Chooses for a caller that does not say who it is. If a program saves snapshots of the stream, the caller may be that program, so it
+ * gets none that a fold has saved, except by asking for exactly that one. Otherwise it gets the highest. *out is set only on success.
+ * ESDB_ENOTFOUND: there is none; `err` then has a message only if a fold's was passed over. */
+int es_snapshot_choose_for_program(esdb *db, struct esdb_text stream, const struct esdb_snapshot_query *wanted,
+                                   struct esdb_snapshot *out, struct esdb_error *err);
 
 #endif

@@ -15,6 +15,7 @@
 #include "libcore/observe/spans.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
+#include "libcore/snapshot/choose.h"
 
 int es_snapshot_check_name(struct esdb_text stream, struct esdb_error *err) {
     if (!es_is_data_stream(stream))
@@ -298,7 +299,7 @@ int esdb_snapshot_load(esdb *db, struct esdb_text stream_id, const struct esdb_s
                        struct esdb_snapshot *out, struct esdb_error *err) {
     int rc = es_begin_read(db, stream_id, err);
     if (rc == 0)
-        rc = es_snapshot_find(db, stream_id, q, NULL, NULL, out, err);
+        rc = es_snapshot_choose_for_program(db, stream_id, q, out, err);
     return rc == ESDB_ENOTFOUND ? missing(db, stream_id, q, err) : rc;
 }
 

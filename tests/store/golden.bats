@@ -88,10 +88,10 @@ snapshots_of() {
 
 # loaded STREAM [OPTION…]: those that esdb-snapshot finds.
 loaded() {
-    local stream=$1 version
+    local stream=$1 version position
     shift
-    for version in $(esdb-snapshot list "$@" "$stream" | jq .version); do
-        esdb-snapshot load --json "$@" --at "$version" "$stream" | sed 's/"epoch_us":[0-9]*,//; s/"history":"[^"]*",//'
+    esdb-snapshot list "$@" "$stream" | jq -r '"\(.version) \(.position)"' | while read -r version position; do
+        esdb-snapshot load --json --at "$version" --as-of "pos:$position" "$stream" | sed 's/"epoch_us":[0-9]*,//; s/"history":"[^"]*",//'
     done
 }
 

@@ -477,6 +477,8 @@ fold_close = function("fold_close", None, c_void_p)
 snapshot_save_of = function("snapshot_save_of", c_int, c_void_p, Text, P(NewSnapshot), c_uint64, P(Receipt), P(Error))
 snapshot_load = function("snapshot_load", c_int, c_void_p, Text, P(SnapshotQuery), P(Snapshot), P(Error))
 snapshot_release = function("snapshot_release", None, P(Snapshot))
+snapshots_list = function("snapshots_list", c_int, c_void_p, Text, c_uint64, P(P(Snapshot)), P(c_size_t), P(Error))
+snapshots_free = function("snapshots_free", None, P(Snapshot), c_size_t)
 aggregate_load = function("aggregate_load", c_int, c_void_p, Text, c_uint, c_char_p, P(Aggregate), P(Error))
 aggregate_release = function("aggregate_release", None, P(Aggregate))
 

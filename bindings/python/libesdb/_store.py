@@ -11,7 +11,7 @@ import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from contextlib import ExitStack
-from ctypes import c_char_p, c_int64, c_uint64, c_void_p
+from ctypes import POINTER, c_char_p, c_int64, c_size_t, c_uint64, c_void_p
 from types import EllipsisType
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast, overload
 from uuid import UUID
@@ -126,11 +126,11 @@ def _check_decision(handle: Handle, q: Any) -> None:
     if not any(ask(c.range_lacks, handle.db, q, reason) for reason in (c.LACK_REMOVED, c.LACK_LOST)):
         return
     if q.stream_count == 1 and not q.flags & c.REGEX and not c.query_has_filter(q):
-        latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
-        snapshot = c.Snapshot()
-        if c.snapshot_load(handle.db, q.streams[0], latest, snapshot, None) == 0:
-            q.from_version = max(q.from_version, snapshot.version + 1)
-            c.snapshot_release(snapshot)
+        snapshots, count = POINTER(c.Snapshot)(), c_size_t()
+        if c.snapshots_list(handle.db, q.streams[0], c.UINT64_MAX, snapshots, count, None) == 0:
+            if count.value > 0:
+                q.from_version = max(q.from_version, snapshots[0].version + 1)
+            c.snapshots_free(snapshots, count)
     archives = c_void_p()
     try:
         open_needed_archives(handle.db, q, True, archives)
@@ -661,7 +661,7 @@ class Store:
 
     @_in_turn
     def load_snapshot(self, stream: str | UUID, *, consistent: bool = False) -> State | None:
-        """The stream's latest snapshot, whether a program or a fold has saved it. See also load_aggregate()."""
+        """The stream's latest snapshot of a program or, if no program saves any, of a fold. See also load_aggregate()."""
         latest = c.SnapshotQuery(min_version=0, max_version=c.UINT64_MAX, as_of=c.UINT64_MAX)
         snapshot = c.Snapshot()
         try:
