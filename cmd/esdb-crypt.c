@@ -32,6 +32,7 @@ static const struct cmd_tool tool = {
                 "esdb-crypt destroy --reason 'request 17' u-7 |\n"
                 "    esdb-append --skip-known erasures",
     .notes = "keygen creates the key directory and the master key; rotate changes the latter.\n"
+             "encrypt stops with status 9 at a line that has nearly the path of --optional.\n"
              "If a key was destroyed, decrypt prints null, and encrypt stops with status 3.\n"
              "Ciphertext stays as it is if its key is missing (status 4) or it was altered (5).",
     .groups = groups,

@@ -1,14 +1,18 @@
 /* encrypt.c: finds the fields of a line and their subjects, and replaces the fields by ciphertext.
  *
  * Destroying a key erases nothing that was stored as plaintext. So a line is refused whenever a field could be missed:
- * if it is absent without --optional, or its path leads through a duplicate key or a value of another type. For the
- * same reason, messages never quote the input. All paths are looked up in the unchanged line, so a field can also serve
- * as a subject. */
+ * if it is absent without --optional, if a value would stay plaintext under nearly its path, or if its path leads through
+ * a duplicate key or a value of another type. For the same reason, messages never quote the input, except for a name
+ * that is nearly in a path. All paths are looked up in the unchanged line, so a field can also serve as a subject. */
+#include <ctype.h>
 #include <unistd.h>
 
 #include "cmd/crypt/crypt.h"
+#include "cmd/select/evidence.h"
 #include "format/text/json_path.h"
 #include "libcore/filter/native/path.h"
+
+#define SHORT_WORD_MAX 4 /* bytes; one letter makes another word of such a name, as id of ip, or cart of card */
 
 struct field {
     const char *path, *subject_path;
@@ -130,6 +134,69 @@ static int locate_field(struct field *f, struct esdb_text line, struct esdb_erro
     return 0;
 }
 
+/* Tells a swap of letters, which keeps this sum, from the other edits. */
+static unsigned sum_of_letters(struct esdb_text name) {
+    unsigned sum = 0;
+    for (size_t i = 0; i < name.len; i++)
+        sum += (unsigned)tolower((unsigned char)name.at[i]);
+    return sum;
+}
+
+/* A path that has matched a line has no slip, so a name must then agree with it in all but case. */
+static bool may_mean(const struct field *f, struct esdb_text given, struct esdb_text name) {
+    struct es_nearest_name similar = {.given = given};
+    cmd_offer_similar_name(&similar, name);
+    if (!similar.name[0] || similar.distance > (f->was_present ? 0 : 1))
+        return false;
+    return MAX(given.len, name.len) > SHORT_WORD_MAX || sum_of_letters(given) == sum_of_letters(name);
+}
+
+/* Returns whether a value holds nothing, gets encrypted, or is a subject. */
+static bool is_accounted_for(struct esdb_text value) {
+    for (const struct field *f = fields; f < fields + field_count; f++) {
+        const bool is_inside = f->value.at && value.at >= f->value.at && value.at < f->value.at + f->value.len;
+        if (is_inside || value.at == f->subject.at)
+            return true;
+    }
+    return is_null(value);
+}
+
+/* Returns whether the rest of a field's path nearly leads to plaintext in a value. Sets *slip to the first name that differs. */
+static bool find_missed(const struct field *f, struct esdb_text value, struct esdb_text rest, struct esdb_text *slip) {
+    struct es_path_step step;
+    struct fmt_json_walk walk;
+    struct esdb_text key, inner;
+    if (!es_path_next(&rest, ES_PATH_JQ, &step))
+        return !is_accounted_for(value);
+    if (*value.at != (step.name.at ? '{' : '['))
+        return false;
+    if (!step.name.at)
+        return es_array_element(value, step.index, &inner) && find_missed(f, inner, rest, slip);
+
+    fmt_json_walk_init(&walk, value);
+    while (fmt_json_next_member(&walk, &key, &inner)) {
+        const bool is_same = fmt_json_string_equal(key, step.name);
+        if ((is_same || may_mean(f, step.name, fmt_json_body(key))) && find_missed(f, inner, rest, slip)) {
+            if (!is_same)
+                *slip = key;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All fields must have been located in the line. */
+static int check_absent_fields(struct esdb_text line, struct esdb_error *err) {
+    struct esdb_text slip = {0};
+    for (const struct field *f = fields; f < fields + field_count; f++)
+        if (!f->value.at && !es_is_accepted(ES_WARN_ENCRYPTION) && find_missed(f, line, fmt_text(f->path), &slip))
+            return es_fail(err, ESDB_EINCOMPLETE,
+                           "--optional %s does not match %.*s, which would stay plaintext; correct the path or, if "
+                           "that is another field, add --no-warn encryption",
+                           f->path, (int)slip.len, slip.at);
+    return 0;
+}
+
 /* Returns the one spelling of a string or an integer; an empty text for any other value. */
 static struct esdb_text name_in(struct esdb_text value, char room[CRYPT_SUBJECT_MAX]) {
     if (!value.at)
@@ -213,6 +280,8 @@ int cmd_crypt_encrypt(struct esdb_text line, struct es_buffer *out, struct esdb_
         if (rc < 0)
             return rc;
     }
+    if (check_absent_fields(line, err) < 0)
+        return err->code;
     qsort(fields, field_count, sizeof *fields, line_order);
 
     const char *done = line.at; /* the input before this is in `out` */

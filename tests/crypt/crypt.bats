@@ -78,6 +78,28 @@ ended_with() {
     done
 }
 
+@test "a misspelt optional path ends the run before the line that has the field" {
+    local line='{"u":1,"data":{"email":"secret","name":"secret","first_name":"secret","cards":[{"number":"secret"}]}}'
+    for path in .data.{Email,emial,mail,emails,e_mail,NAME,nmae,firstName} .Data.Email .dtaa.email '.data.cards[0].numbr'; do
+        run -9 --separate-stderr esdb-crypt encrypt --subject .u --optional "$path" <<<$'{}\n'"$line"$'\n{}'
+        assert_output '{}'
+        [[ $stderr == *"line 2: --optional $path "* && $stderr != *secret* ]]
+    done
+    run -0 esdb-crypt encrypt --subject .u --optional .data.emial --no-warn encryption <<<"$line"
+    assert_output "$line"
+    run -9 esdb-crypt encrypt --subject .u --optional .email <<<$'{"u":1,"email":1}\n{"u":1,"Email":"secret"}'
+    refute_output --partial secret
+}
+
+@test "an optional field may be absent beside other names, and beside similar ones that leak nothing" {
+    passes() { esdb-crypt encrypt --subject .user "${@:2}" <<<"$1"; }
+    passes '{"id":1,"cart":1,"photo":1,"page":1,"address1":1}' --optional={.ip,.card,.phone,.age,.address2}
+    passes '{"user":1,"emails":null,"cards":{"count":1}}' --optional={.users,.email,.card.number}
+    passes '{"user":1,"Email":1}' --optional={.email,.Email}
+    passes '{"user":1,"Data":{"email":1}}' --optional .data.email --field .Data
+    passes $'{"user":1,"gender":1}\n{"user":1,"sender":1}' --optional .gender
+}
+
 @test "a subject with invisible characters is refused before any key is destroyed" {
     lines_for 'a b' | encrypt
     for bad in 'a\r' 'a\nb' '\ta' $'\xef\xbb\xbfa' ' a' 'a ' ''; do
