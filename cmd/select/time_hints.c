@@ -11,9 +11,9 @@
 #include "format/text/json_path.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
+#include "libcore/filter/own_time.h"
 #include "libcore/filter/syntax/named_field.h"
 #include "libcore/fold/tally.h"
-#include "libcore/ops/own_time.h"
 #include "libcore/ops/range_before_store.h"
 
 /* How a command uses time. */

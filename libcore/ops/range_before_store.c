@@ -6,9 +6,31 @@
 #include "format/text/compare.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
-#include "libcore/ops/own_time.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/os/clock.h"
+
+#define EXAMINED_MAX 20000 /* events, in search of the first one of a query */
+
+int es_first_own_time(esdb *db, struct esdb_query q, unsigned banner_lines, bool is_parsed, struct es_own_time *out) {
+    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+
+    q.flags &= ~(unsigned)ESDB_REVERSE;
+    q.limit = banner_lines + 1;
+    q.step_max = EXAMINED_MAX;
+
+    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
+
+    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0) {
+        do
+            *out = es_find_own_time(&e, is_parsed);
+        while (es_may_be_banner(&e, out) && esdb_cursor_next(cursor, &e, NULL) == 0);
+    }
+    esdb_cursor_close(cursor);
+    es_audience_swap(user);
+    return rc;
+}
 
 /* Neither -7d nor a Unix time, which a program has computed, is a slip in a young store. */
 static bool read_date(const char *text, uint64_t *epoch_us) {

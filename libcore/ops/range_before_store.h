@@ -3,6 +3,7 @@
 #define ES_OPS_RANGE_BEFORE_STORE_H
 
 #include "libcore/esdb.h"
+#include "libcore/filter/own_time.h"
 
 struct es_written_range {
     const char *since, *until; /* the values of the options; NULL: not given */
@@ -16,5 +17,9 @@ int es_check_append_time(esdb *db, const struct esdb_query *q, struct es_written
 
 /* Returns whether the store's first event was appended after this time, and no earlier one was removed. */
 bool es_is_before_first_append(esdb *db, const struct esdb_query *q, bool may_read_all, uint64_t epoch_us);
+
+/* Examines the oldest event of the query, after at most so many lines of a banner, and gives no warnings. ESDB_END: there is
+ * none. ESDB_PAUSED: there is none near the beginning. */
+int es_first_own_time(esdb *db, struct esdb_query q, unsigned banner_lines, bool is_parsed, struct es_own_time *out);
 
 #endif

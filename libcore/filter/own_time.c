@@ -1,12 +1,11 @@
 /* own_time.c: see own_time.h. */
-#include "libcore/ops/own_time.h"
+#include "libcore/filter/own_time.h"
 
 #include <stdio.h>
 
 #include "format/text/json_path.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/base/warning.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/logged_time.h"
 #include "libcore/filter/native/path.h"
@@ -16,8 +15,6 @@
 /* These bound the search in an event of any size. */
 #define MEMBERS_MAX 100
 #define DEPTH_MAX 3
-
-#define EXAMINED_MAX 20000 /* events, in search of the first one of a query */
 
 /* What logs call the time of an entry. Only letters are compared, in lower case, so "@timestamp" and "eventTime" are among them. */
 static const char *const time_names[] = {
@@ -184,27 +181,6 @@ struct es_own_time es_find_own_time(const struct esdb_event *e, bool is_parsed) 
 
 bool es_may_be_banner(const struct esdb_event *e, const struct es_own_time *own) {
     return own->kind == ES_NO_OWN_TIME && fmt_text_begins(e->data, "\"");
-}
-
-int es_first_own_time(esdb *db, struct esdb_query q, unsigned banner_lines, bool is_parsed, struct es_own_time *out) {
-    struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    esdb_cursor *cursor = NULL;
-    struct esdb_event e;
-
-    q.flags &= ~(unsigned)ESDB_REVERSE;
-    q.limit = banner_lines + 1;
-    q.step_max = EXAMINED_MAX;
-
-    int rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL);
-
-    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, NULL)) == 0) {
-        do
-            *out = es_find_own_time(&e, is_parsed);
-        while (es_may_be_banner(&e, out) && esdb_cursor_next(cursor, &e, NULL) == 0);
-    }
-    esdb_cursor_close(cursor);
-    es_audience_swap(user);
-    return rc;
 }
 
 void es_add_log_time_option(struct es_buffer *b, const char *path) {

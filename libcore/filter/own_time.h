@@ -2,8 +2,8 @@
  *
  * A path holds the time of the event if --log-time can read one there, and either its name says so or the value shows a time of
  * day. Under any other name, a number may be an id, and a date a birthday. */
-#ifndef ES_OPS_OWN_TIME_H
-#define ES_OPS_OWN_TIME_H
+#ifndef ES_FILTER_OWN_TIME_H
+#define ES_FILTER_OWN_TIME_H
 
 #include "libcore/base/buffer.h"
 #include "libcore/esdb.h"
@@ -34,10 +34,6 @@ struct es_own_time es_find_own_time(const struct esdb_event *e, bool is_parsed);
 
 /* A log may begin with an empty line or a banner. */
 bool es_may_be_banner(const struct esdb_event *e, const struct es_own_time *own);
-
-/* Examines the oldest event of the query, after at most so many lines of a banner, and gives no warnings. ESDB_END: there is
- * none. ESDB_PAUSED: there is none near the beginning. */
-int es_first_own_time(esdb *db, struct esdb_query q, unsigned banner_lines, bool is_parsed, struct es_own_time *out);
 
 /* Adds --log-time with this path as it is typed into a shell, or as a parameter of a URL. */
 void es_add_log_time_option(struct es_buffer *b, const char *path);
