@@ -83,3 +83,20 @@ long_line() {
     assert_equal "$status" 130
     wait_for 30 has_ended
 }
+
+@test "a pattern that begins with an assertion finds what grep finds" {
+    printf '%s\n' ' bbk' bbk 'a k' '- k' 'xak' 123RMA 123RMB '' >log
+    esdb-append -q --lines -t Line app <log
+    for pattern in '\b.*k' '\B.+k' '(\b)(.*)k' '(?i)\b.*K' '.*z|\b.*k' '(^|\b).+k\b' '(?=a).*k' '(?<!^).*k' '(?s)\b.*k' \
+        '(?<=RMA)$' '(?<!RMA)$'; do
+        assert_equal "$pattern $(esdb-read app -E --grep "$pattern" -o data)" "$pattern $(grep -P "$pattern" log)"
+        assert_equal "$pattern $(esdb-read app -E --exclude "$pattern" -o data)" "$pattern $(grep -vP "$pattern" log)"
+    done
+}
+
+# To try such a pattern at each place of the line would take minutes.
+@test "a pattern that begins with .* is tried once on a long line, also if it has an assertion" {
+    printf 'errors %01000000d x\n' 0 | esdb-append -q --lines -t Line app
+    run -0 esdb-read app -cE --grep '.*\berror\b.*x' --grep '(?i)(.*)error$'
+    assert_output 0
+}

@@ -11,13 +11,65 @@ struct compiled_pattern {
     OnigErrorInfo error;
 };
 
+/* Oniguruma leaves out the places at which it thinks that no match can begin, and it overlooks some assertions in doing so. It
+ * tries \b.*k only at the beginning of a line, as it would .*k, and it misses the empty match of (?<=a)$. A first alternative that
+ * never matches changes nothing else, but makes it try every place. That is slow for .*k, so only doubtful patterns get it. */
+#define AT_EVERY_PLACE "(?!)|"
+
+static bool skip_escape(struct esdb_text *text, const char *letters) {
+    const bool is_there = text->len > 1 && text->at[0] == '\\' && memchr(letters, text->at[1], strlen(letters));
+
+    if (is_there)
+        *text = (struct esdb_text){text->at + 2, text->len - 2};
+    return is_there;
+}
+
+/* Returns whether an alternative begins with assertions that a dot may follow, or with an unusual group such as a lookaround. */
+static bool begins_doubtfully(struct esdb_text rest) {
+    bool has_assertion = false;
+
+    for (;;) {
+        if (skip_escape(&rest, "bBzZyYK") || fmt_text_skip(&rest, "$"))
+            has_assertion = true;
+        else if (fmt_text_skip(&rest, "(?:") || fmt_text_skip(&rest, "(?i)") || fmt_text_skip(&rest, "(?s)"))
+            continue;
+        else if (fmt_text_begins(rest, "(?"))
+            return true;
+        else if (!fmt_text_skip(&rest, "(") && !fmt_text_skip(&rest, ")"))
+            return has_assertion &&
+                   (fmt_text_begins(rest, ".") || fmt_text_begins(rest, "|") || skip_escape(&rest, "NO"));
+    }
+}
+
+/* A bar that separates no alternatives can only cost time here. */
+static bool is_doubtful(struct esdb_text pattern) {
+    for (size_t i = 0; i < pattern.len; i++)
+        if ((i == 0 || pattern.at[i - 1] == '|') &&
+            begins_doubtfully((struct esdb_text){pattern.at + i, pattern.len - i}))
+            return true;
+    return false;
+}
+
+/* The result is in the pool, because the description of an error points into it. */
+static struct esdb_text text_to_compile(struct es_pool *memory, struct esdb_text pattern) {
+    if (!is_doubtful(pattern))
+        return pattern;
+    const size_t len = FMT_LEN(AT_EVERY_PLACE) + pattern.len;
+    char *text = es_pool_alloc(memory, len);
+
+    if (!text)
+        _exit(ES_JQ_EXIT_MEMORY);
+    memcpy(mempcpy(text, AT_EVERY_PLACE, FMT_LEN(AT_EVERY_PLACE)), pattern.at, pattern.len);
+    return (struct esdb_text){text, len};
+}
+
 static void add_compiled(struct searches *s, const struct es_search_pattern *p) {
-    const OnigUChar *begin = (const OnigUChar *)p->text.at;
+    const struct esdb_text text = text_to_compile(&s->memory, p->text);
+    const OnigUChar *begin = (const OnigUChar *)text.at;
     const OnigOptionType options = ONIG_OPTION_CAPTURE_GROUP | (p->ignores_case ? ONIG_OPTION_IGNORECASE : 0);
     struct compiled_pattern c = {0};
 
-    c.status =
-        onig_new(&c.regex, begin, begin + p->text.len, options, ONIG_ENCODING_UTF8, ONIG_SYNTAX_PERL_NG, &c.error);
+    c.status = onig_new(&c.regex, begin, begin + text.len, options, ONIG_ENCODING_UTF8, ONIG_SYNTAX_PERL_NG, &c.error);
     s->compiled = grow(s->compiled, (s->count + 1) * sizeof c);
     s->compiled[s->count++] = c;
 }

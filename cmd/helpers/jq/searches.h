@@ -1,4 +1,5 @@
-/* searches.h: runs the searches of -E (libcore/filter/native/search.h) with Oniguruma, as jq's `test` does. */
+/* searches.h: runs the searches of -E (libcore/filter/native/search.h) with Oniguruma, as jq's `test` does, except that
+ * they also find the matches which that library would skip by mistake. */
 #ifndef CMD_HELPERS_JQ_SEARCHES_H
 #define CMD_HELPERS_JQ_SEARCHES_H
 

@@ -117,8 +117,9 @@ static struct esdb_event random_event(struct es_buffer *b) {
 
 /* ---- comparing ---- */
 
-/* The patterns are a part of the input, because libjq takes long to compile a program. */
-#define TESTS "test($e.first; $e.flags) or ($e.last != $e.first and test($e.last; $e.flags)))"
+/* The patterns are a part of the input, because libjq takes long to compile a program. The reference tries every place. */
+#define TEST(pattern) "test(\"" AT_EVERY_PLACE "\" + " pattern "; $e.flags)"
+#define TESTS TEST("$e.first") " or ($e.last != $e.first and " TEST("$e.last") "))"
 #define PROGRAM ". as $e | if .is_parsed then " ES_SEARCH_IN_LINE TESTS " else " ES_SEARCH_IN_DATA TESTS " end"
 
 static jv string_of(struct esdb_text text) {
@@ -182,12 +183,16 @@ static void release(struct searches *s) {
     es_pool_release(&s->memory);
 }
 
-/* The requirements may know the answer where Oniguruma gives up. */
+/* The helper and the requirements leave out work, so they may know the answer where the reference gives up. */
+static bool has_given_up(jv expected) {
+    return jv_get_kind(expected) == JV_KIND_STRING && strstr(jv_string_value(expected), "retry-limit");
+}
+
 static bool is_allowed(int judged, jv expected) {
     if (judged == ES_PREDICATE_ASK)
         return true;
     if (jv_get_kind(expected) == JV_KIND_STRING)
-        return strstr(jv_string_value(expected), "retry-limit");
+        return false;
     return (judged == ES_PREDICATE_YES) == (jv_get_kind(expected) == JV_KIND_TRUE);
 }
 
@@ -204,7 +209,7 @@ static void compare_search(jq_state *jq, unsigned long judgements[3]) {
         const int judged = es_requirements_judge(s.first, &e);
         jv expected = answer_of_libjq(jq, jv_copy(input), &e), got = answer_of_helper(&s, &e);
 
-        if (!jv_equal(jv_copy(expected), jv_copy(got)) || !is_allowed(judged, expected))
+        if (!has_given_up(expected) && (!jv_equal(jv_copy(expected), jv_copy(got)) || !is_allowed(judged, expected)))
             fail_msg("%s on %.*s: jq gives %s, the helper %s, the requirements %d",
                      jv_string_value(jv_dump_string(input, 0)), (int)e.data.len, e.data.at,
                      jv_string_value(jv_dump_string(expected, 0)), jv_string_value(jv_dump_string(got, 0)), judged);
