@@ -222,3 +222,9 @@ END
     run -0 esdb-read old -c --grep 100007
     assert_output 1
 }
+
+@test "zones are skipped for JSON with spaces, but not the one that has it" {
+    fill
+    finds 7000 web --grep "\"n\": 7000, \"id\": \"$(id_of 7000)\""
+    finds 300 --all --threads 3 -i --grep "ID\": \"$(id_of 300)\""
+}
