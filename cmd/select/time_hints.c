@@ -100,7 +100,7 @@ static struct es_own_time own_time_of_missed(esdb *db, const struct esdb_query *
         return own;
     if (own.kind == ES_OWN_TIME_IS_NEAR && own.is_date_alone) /* that does not show a prompt import */
         own.kind = ES_NO_OWN_TIME;
-    else if (own.logged_us > end_us)
+    else if (own.kind != ES_OWN_TIME_IS_NEAR && own.logged_us > end_us)
         own.kind = own.kind == ES_OWN_TIME_IS_RECENT ? ES_OWN_TIME_IS_NEAR : ES_NO_OWN_TIME;
     return own;
 }

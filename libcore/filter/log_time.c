@@ -19,6 +19,7 @@
 #include "libcore/base/shell_word.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/native/path.h"
+#include "libcore/filter/own_time.h"
 
 #define PATHS_MAX ES_LOG_TIME_PATHS_MAX
 #define STREAM_SLOTS 1024u
@@ -33,6 +34,7 @@
 #define TIMES_IN_TRACE_MAX 4u         /* a trace may repeat a date for each cause; more lines are a log of their own */
 
 #define UNTIMED_EXAMINED 1000u /* events without a time that are read again in each order of a date */
+#define SEARCHED_SLOTS 128u    /* of streams, in whose first such events a time is sought at other paths */
 
 #define NEEDS_ORDER "--log-time needs the order of day, month and year to read these dates; give it %s"
 #define ORDERS 3u
@@ -40,6 +42,7 @@ static const char *const orders[ORDERS] = {"DMY", "MDY", "YMD"};
 
 enum doubt {
     MISSING_ORDER,
+    MISSING_PATH,
     FOREIGN_ZONE,
     UNKNOWN_ZONE,
     AMBIGUOUS_TIME,
@@ -80,6 +83,9 @@ struct es_log_time {
     unsigned untimed_examined;
     const struct source *lacks_order; /* the first whose date an order would have made readable; NULL: none */
     unsigned dates_in_order[ORDERS];  /* how many of its dates each order can read */
+    uint8_t searched[SEARCHED_SLOTS]; /* how many events, by the hash of the stream */
+    struct es_own_time unread_time;   /* of the first event that no path suits; its path is empty if there is none */
+    uint64_t unread_position;
     bool has_warned[DOUBTS];
 };
 
@@ -405,7 +411,42 @@ static void try_orders(struct es_log_time *t, const struct source *s, const stru
         }
 }
 
+/* Returns whether the event is JSON and all paths are for lines of text, or the reverse. An object that merely lacks a member is
+ * no such case, since a question may be about those that have it. */
+static bool is_of_other_kind(const struct es_log_time *t, const struct esdb_event *e) {
+    const bool is_object = !e->binary && fmt_text_begins(e->data, "{");
+    char room[BEGINNING];
+    for (const struct source *s = t->sources; s < t->sources + t->count; s++)
+        if (s->is_line != is_object || text_at(&s->path, e, room).at)
+            return false;
+    return true;
+}
+
+static void seek_unread_time(struct es_log_time *t, const struct esdb_event *e) {
+    uint8_t *searched = &t->searched[fmt_checksum(e->stream_id.at, e->stream_id.len) % SEARCHED_SLOTS];
+    if (es_log_time_lacks_path(t) || *searched > ES_BANNER_LINES_MAX || !is_of_other_kind(t, e))
+        return;
+    ++*searched;
+    t->unread_time = es_find_own_time(e, false);
+    t->unread_position = e->position;
+}
+
+bool es_log_time_lacks_path(const struct es_log_time *t) {
+    return *t->unread_time.path;
+}
+
+static void warn_of_path(const struct es_log_time *t) {
+    struct es_buffer option = {0};
+    es_add_log_time_option(&option, t->unread_time.path);
+    es_failure_once(ES_WARN_UNREADABLE_TIMES,
+                    "--log-time: events such as that at position %" PRIu64 " were left out, although they have a time; "
+                    "lines of text and JSON each need a path, so add %.*s",
+                    t->unread_position, (int)option.len, option.len > 0 ? option.chars : "");
+    es_buffer_release(&option);
+}
+
 void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e) {
+    seek_unread_time(t, e);
     if (t->is_format_only || t->untimed_examined == UNTIMED_EXAMINED)
         return;
     t->untimed_examined++;
@@ -526,6 +567,8 @@ static bool is_new(struct es_log_time *t, enum doubt d) {
 void es_log_time_warn(struct es_log_time *t) {
     if (t->lacks_order && is_new(t, MISSING_ORDER))
         warn_of_order(t);
+    if (es_log_time_lacks_path(t) && is_new(t, MISSING_PATH))
+        warn_of_path(t);
     if (t->offsets.foreign_zone && is_new(t, FOREIGN_ZONE))
         es_failure_once(ES_WARN_TIME_ZONE,
                         "--log-time: times in %s were read as local time, which differs; set TZ to the log's zone",

@@ -62,7 +62,8 @@ void es_log_time_watch(struct es_log_time *t, struct es_recent_times *recent, co
 /* Takes note of a line that has inherited its time. Only for the thread that warns. */
 void es_log_time_note_inherited(struct es_log_time *t, const struct esdb_event *e);
 
-/* Takes note of an event that was left out, in order to say if only the order of its date is missing. For the reader's thread. */
+/* Takes note of an event that was left out, in order to say if only a path or the order of its date is missing. For the reader's
+ * thread. */
 void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e);
 
 /* Warns of each doubt about the times so far, once. It costs next to nothing if there is no new one. */
@@ -83,6 +84,9 @@ bool es_log_time_has_read_any(const struct es_log_time *t);
 
 /* Returns whether many events were left out only because the order of their dates is missing. */
 bool es_log_time_lacks_order(const struct es_log_time *t);
+
+/* Returns whether a JSON event with a time was left out because all paths are for lines of text, or the reverse. */
+bool es_log_time_lacks_path(const struct es_log_time *t);
 
 /* Returns whether a time that was read had no zone, and was taken as local. A Unix time needs none. */
 bool es_log_time_has_assumed_zone(const struct es_log_time *t);

@@ -41,7 +41,7 @@ struct choice {
 struct search {
     const struct esdb_event *e;
     bool is_parsed;
-    struct choice recent, old;
+    struct choice near, recent, old;
     bool has_near_time; /* within a day of the append */
     bool may_be_prompt; /* one of those has a time of day, and is not certainly an hour earlier */
     unsigned members;
@@ -126,6 +126,7 @@ static void try_path(struct search *s, const char *path, struct candidate c) {
     s->has_near_time = true;
     if (c.form == DATE)
         return;
+    offer(&s->near, path, &c);
     if (c.has_zone && c.logged_us + ES_HOUR_US < appended_us)
         offer(&s->recent, path, &c);
     else
@@ -169,6 +170,7 @@ struct es_own_time es_find_own_time(const struct esdb_event *e, bool is_parsed) 
         own = s.recent.found;
         own.kind = ES_OWN_TIME_IS_RECENT;
     } else if (s.has_near_time) {
+        own = s.near.found;
         own.kind = ES_OWN_TIME_IS_NEAR;
         own.is_date_alone = !s.may_be_prompt;
     } else if (s.old.best.form != NO_TIME) {

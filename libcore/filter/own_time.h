@@ -24,9 +24,9 @@ enum es_own_time_kind {
 struct es_own_time {
     enum es_own_time_kind kind;
     uint64_t appended_us;
-    uint64_t logged_us;           /* of a recent or old time */
-    char path[ES_TIME_PATH_ROOM]; /* likewise; the argument of --log-time */
-    bool is_date_alone;           /* also of a near time */
+    uint64_t logged_us;           /* of the time at `path` */
+    char path[ES_TIME_PATH_ROOM]; /* the argument of --log-time; a near time may have none */
+    bool is_date_alone;
 };
 
 /* Times after the append are ignored, because they cannot say when the event was logged. `is_parsed`: by --parse. */

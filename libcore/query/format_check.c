@@ -165,8 +165,8 @@ static void conclude_parsing(struct es_filter *f, uint64_t position) {
 static void conclude_times(struct es_filter *f, uint64_t position) {
     if (may_have_line_around(f->format_check, position, es_log_time_has_read_any(f->log_time), has_time))
         return;
-    f->untimed.count = 0;                      /* likewise */
-    if (!es_log_time_lacks_order(f->log_time)) /* which has a failure with better advice */
+    f->untimed.count = 0;                                                              /* likewise */
+    if (!es_log_time_lacks_order(f->log_time) && !es_log_time_lacks_path(f->log_time)) /* which have better advice */
         es_failure_once(ES_WARN_UNREADABLE_TIMES,
                         "--log-time: none of the events has a readable time; compare the path with the event at "
                         "position %" PRIu64 ", or %s",

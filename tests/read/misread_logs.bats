@@ -126,3 +126,33 @@ answers() {
     run -0 curl -sf "$URL/streams/sales?since=2024-03-06&until=2024-03-06"
     assert_output ''
 }
+
+@test "a timeline fails if its path suits only the text logs or only the JSON logs, and the advice works" {
+    local now
+    now=$(date +%FT%T)
+    lines log-text Welcome '2024-03-05 10:00:00 a' '2024-03-05 10:00:02 b'
+    echo '{"ts":1709632801,"msg":"c"}' | esdb-append -q --json -t Line log-json
+    fails unreadable-times esdb-read 'log-*' --log-time .data
+    assert_regex "$stderr" 'add --log-time \.data\.ts '
+    fails unreadable-times esdb-read 'log-*' --log-time .data --grep c -n 1 --no-warn missing-time
+    fails unreadable-times esdb-read 'log-*' --log-time .data --count-by hour --threads 3
+    fails unreadable-times esdb-read 'log-*' --log-time .data --parse '<_> <_> <word>'
+    fails unreadable-times esdb-read 'log-*' --log-time .data.ts
+    assert_regex "$stderr" 'add --log-time \.data '
+    answers $'1\n0\n2' esdb-read 'log-*' --log-time .data --log-time .data.ts --jq .version
+    answers $'1\n2' esdb-read 'log-*' --log-time .data --no-warn unreadable-times --jq .version
+    echo "{\"time\":\"$now\"}" | esdb-append -q --json -t Line live
+    fails unreadable-times esdb-read log-text live --log-time .data
+}
+
+@test "events that have no time, or only lack the field, may be left out of a timeline" {
+    lines app '2024-03-05 10:00:00 a'
+    esdb-append -q -t Born -d birthday=1980-01-01 people
+    answers 1 esdb-read --all --log-time .data --since 2024-03-05 --count
+    esdb-append -q -t Shipped -d shipped=2024-03-06T10:00:00Z order-1
+    esdb-append -q -t Placed -d time=2024-03-05T10:00:00Z order-2
+    answers 1 esdb-read 'order-*' --log-time .data.shipped --since 2024-03-05 --count
+    answers 1 esdb-read --all -t Line --log-time .data --since 2024-03-05 --count
+    lines order-notes Hello
+    answers 1 esdb-read 'order-*' --log-time .data.shipped --since 2024-03-05 --count
+}
