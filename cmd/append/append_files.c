@@ -286,7 +286,7 @@ static bool look_at_files(struct run *r, uint64_t now_us) {
     else
         goes_on = import_files(r, &survey);
     es_look_release(&survey.look);
-    cmd_report_listing(&r->importer.reports, &r->logs);
+    cmd_report_listing(&r->importer.reports, &r->logs, &r->importer.records);
     cmd_logs_release(&r->earlier);
     r->earlier = r->logs;
     r->logs = (struct cmd_logs){0};

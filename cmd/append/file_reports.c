@@ -5,10 +5,12 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "cmd/append/file_patterns.h"
 #include "cmd/append/file_survey.h"
 #include "cmd/common/cmd.h"
+#include "libcore/import/log_files/log_names.h"
 
 static bool contains(const struct es_buffer *hashes, uint64_t hash) {
     return hashes->len > 0 && memmem(hashes->at, hashes->len, &hash, sizeof hash);
@@ -216,9 +218,26 @@ static void report_no_match(struct cmd_file_reports *r, const char *pattern) {
                         cmd_has("exclude") ? " that is not excluded" : "");
 }
 
-void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs) {
+/* Finished files may be taken away after their import. The patterns are right if they have found one, and its folder is still there. */
+static bool has_emptied_folder(const struct es_file_records *records) {
+    for (size_t k = 0; k < records->count && cmd_has("finished"); k++) {
+        const char *path = records->at[k].path;
+        const struct esdb_text folder = es_path_folder(path);
+        char itself[PATH_MAX];
+
+        snprintf(itself, sizeof itself, "%.*s.", (int)folder.len, folder.at);
+        if (cmd_is_matched(path) && !cmd_is_excluded(path) && access(itself, F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
+void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs,
+                        const struct es_file_records *records) {
     if (logs->error != 0)
         cmd_file_report(r, status_of_error(logs->error), "%s", logs->wrong);
-    for (const struct cmd_given *g = cmd_first("files"); g && logs->error == 0 && logs->count == 0; g = cmd_next(g))
+    if (logs->error != 0 || logs->count > 0 || has_emptied_folder(records))
+        return;
+    for (const struct cmd_given *g = cmd_first("files"); g; g = cmd_next(g))
         report_no_match(r, g->value);
 }

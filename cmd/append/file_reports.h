@@ -38,8 +38,8 @@ void cmd_report_change(struct cmd_file_reports *r, const struct es_file *f, cons
 /* Warns of each pattern that has never matched a file while others do, and notes in the records which ones have. */
 void cmd_report_patterns(struct cmd_file_reports *r, const struct cmd_logs *logs, struct es_file_records *records);
 
-/* Reports a directory that cannot be read, or that there are no files. */
-void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs);
+/* Reports a directory that cannot be read, or that there are no files although there should be. */
+void cmd_report_listing(struct cmd_file_reports *r, const struct cmd_logs *logs, const struct es_file_records *records);
 
 /* Returns why a file is skipped. */
 const char *cmd_log_trouble(const struct cmd_log *log);

@@ -134,3 +134,22 @@ import_json() {
     assert_silent import "$PWD/west/in/*" --finished
     has a
 }
+
+@test "a folder that was emptied after its import is no error, unlike a wrong pattern or a folder that has gone" {
+    run -4 import 'in/*.txt' --finished
+    echo a >in/1.txt
+    import 'in/*.txt' --finished
+    rm in/1.txt
+    assert_silent import 'in/*.txt' --finished
+    assert_silent import "$PWD/in/*.txt" --finished
+    run esdb-doctor
+    assert_line --regexp 'ok.*imports|imports.*"ok"'
+    run -4 import 'in/*.text' --finished
+    run -4 import 'in/*.txt'
+    rmdir in
+    run -4 import 'in/*.txt' --finished
+    mkdir in
+    echo b >in/2.txt
+    assert_silent import 'in/*.txt' --finished
+    has a b
+}
