@@ -67,8 +67,7 @@ static bool has_earlier_own_time(esdb *db, const struct esdb_query *q, bool is_p
 
     if (rc == ESDB_PAUSED)
         rc = es_first_own_time(db, of_streams(q, false), ES_BANNER_LINES_MAX, false, own);
-    return rc == 0 && (own->kind == ES_OWN_TIME_IS_RECENT || own->kind == ES_OWN_TIME_IS_OLD) &&
-           own->logged_us < epoch_us;
+    return rc == 0 && *own->path && own->logged_us < epoch_us;
 }
 
 static int refuse(const char *option, const struct es_own_time *own) {

@@ -156,3 +156,15 @@ answers() {
     lines order-notes Hello
     answers 1 esdb-read 'order-*' --log-time .data.shipped --since 2024-03-05 --count
 }
+
+@test "a range that ends before the store began fails even if the first line is only hours old" {
+    lines app "$(date -d '-5 hours' '+%F %T') ERROR"
+    fails append-time esdb-read app --until "$(date -d '-4 hours' +%FT%T)" --count
+    assert_regex "$stderr" 'add --log-time \.data '
+    answers 0 esdb-read app --until "$(date -d '-6 hours' +%FT%T)" --count
+    answers 1 esdb-read app --since "$(date -d '-4 hours' +%FT%T)" --count
+    esdb-append -q -t Placed -d "time=$(date +%FT%T)" order
+    answers 0 esdb-read order --until "$(date -d '-4 hours' +%FT%T)" --count
+    esdb-append -q -t Booked -d "date=$(date +%F)" booking
+    answers 0 esdb-read booking --until "$(date -d '-1 minute' +%FT%T)" --count
+}
