@@ -8,7 +8,7 @@ load released
 # for_each_release FUNCTION: calls it in a fresh copy of the files of each release.
 for_each_release() {
     local version
-    for version in 0.2.0 0.3.0 0.4.0 0.5.0 1.0.0 1.1.0 1.2.0 1.3.0 1.4.0 1.5.0; do
+    for version in 0.2.0 0.3.0 0.4.0 0.5.0 1.0.0 1.1.0 1.2.0 1.3.0 1.4.0 1.5.0 2.0.0; do
         echo "with the files of $version:"
         mkdir "$BATS_TEST_TMPDIR/$version"
         cd "$BATS_TEST_TMPDIR/$version" || return 1
