@@ -27,13 +27,10 @@ struct stream {
     struct esdb_error *err;
 };
 
-/* As in a new backup directory, the owner and the group have the rights that they have in the store, and others have none. */
-enum { SEGMENT_RIGHTS = 0440, FILE_RIGHTS = 0660, DIRECTORY_RIGHTS = 02770 };
-
-static int put_header(struct stream *s, const char *file, unsigned rights, uint64_t size) {
+static int put_header(struct stream *s, const char *file, unsigned mode, uint64_t size) {
     char path[ES_TAR_PATH_MAX + 1];
     snprintf(path, sizeof path, "%s/%s", s->name, file);
-    const int rc = es_tar_file(&s->tar, path, s->from.db->mode & rights, s->mtime, size);
+    const int rc = es_tar_file(&s->tar, path, mode, s->mtime, size);
     return rc < 0 ? es_fail(s->err, rc, "writing the archive") : 0;
 }
 
@@ -43,8 +40,8 @@ static int put_piece(void *context, const void *bytes, size_t len) {
     return rc < 0 ? es_fail(s->err, rc, "writing the archive") : 0;
 }
 
-static int put_file(struct stream *s, const char *file, unsigned rights, const void *bytes, uint64_t size) {
-    int rc = put_header(s, file, rights, size);
+static int put_file(struct stream *s, const char *file, unsigned mode, const void *bytes, uint64_t size) {
+    int rc = put_header(s, file, mode, size);
     for (uint64_t at = 0; rc == 0 && at < size; at += PIECE)
         rc = put_piece(s, (const char *)bytes + at, size - at < PIECE ? (size_t)(size - at) : PIECE);
     return rc;
@@ -52,12 +49,8 @@ static int put_file(struct stream *s, const char *file, unsigned rights, const v
 
 static int put_directory(struct stream *s, const char *folder) {
     char path[ES_TAR_NAME_MAX + 1];
-    struct stat store;
     snprintf(path, sizeof path, "%s/%s", s->name, folder);
-    int rc = es_fstat(s->from.db->dir, &store);
-    if (rc < 0)
-        return es_fail(s->err, rc, "%s", s->from.db->path);
-    rc = es_tar_directory(&s->tar, path, S_IRWXU | (store.st_mode & DIRECTORY_RIGHTS), s->mtime);
+    int rc = es_tar_directory(&s->tar, path, 0700, s->mtime);
     return rc < 0 ? es_fail(s->err, rc, "writing the archive") : 0;
 }
 
@@ -84,7 +77,7 @@ static int put_segment(struct stream *s, uint64_t name) {
         size = seg->compressed.map_len;
     }
     if (rc == 0)
-        rc = put_file(s, path, SEGMENT_RIGHTS, file, size);
+        rc = put_file(s, path, 0440, file, size);
     if (rc < 0)
         return rc;
     struct es_backup_segment m = {name, size, fmt_checksum(file, (size_t)size), from->end.checksum,
@@ -113,7 +106,7 @@ static int put_archive(void *context, const char *key, int fd, const struct es_b
     char file[sizeof ES_ARCHIVE_FOLDER + FMT_ARCHIVE_KEY_ROOM];
     static_assert(NAME_MAX_TAR + sizeof file <= ES_TAR_PATH_MAX, "every key fits");
     snprintf(file, sizeof file, ES_ARCHIVE_FOLDER "/%s", key);
-    const int rc = a->size < ES_TAR_SIZE_MAX ? put_header(context, file, FILE_RIGHTS, a->size) : -EFBIG;
+    const int rc = a->size < ES_TAR_SIZE_MAX ? put_header(context, file, 0600, a->size) : -EFBIG;
     return rc == 0 ? es_file_each_piece(fd, a->size, put_piece, context) : rc;
 }
 
@@ -125,7 +118,7 @@ static uint64_t room(void *context) {
 static int put_manifest(struct stream *s) {
     struct es_buffer text = {0};
     int rc = es_backup_manifest(&s->from, &text);
-    rc = rc < 0 ? es_fail(s->err, rc, "the manifest") : put_file(s, ES_BACKUP_MANIFEST, FILE_RIGHTS, text.at, text.len);
+    rc = rc < 0 ? es_fail(s->err, rc, "the manifest") : put_file(s, ES_BACKUP_MANIFEST, 0600, text.at, text.len);
     es_buffer_release(&text);
     return rc;
 }
@@ -134,7 +127,7 @@ static int put_manifest(struct stream *s) {
 static int update_settings(struct stream *s, const char *written) {
     char text[SETTINGS_SIZE];
     size_t len = es_backup_settings(&s->from, text, sizeof text);
-    return strcmp(text, written) == 0 ? 0 : put_file(s, "store.yaml", FILE_RIGHTS, text, len);
+    return strcmp(text, written) == 0 ? 0 : put_file(s, "store.yaml", 0600, text, len);
 }
 
 /* The notes tell a later run what the archive holds, so that it need not read as far as the manifest. */
@@ -147,7 +140,7 @@ static int put_settings(struct stream *s, const char *settings) {
         return rc;
     snprintf(text, sizeof text, ES_END_NOTE ES_OPTION_NOTE "%s", index, end.checksum, s->from.manifest.no_archive != 0,
              settings);
-    return put_file(s, "store.yaml", FILE_RIGHTS, text, strlen(text));
+    return put_file(s, "store.yaml", 0600, text, strlen(text));
 }
 
 static int put_all(struct stream *s) {

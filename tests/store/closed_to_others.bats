@@ -46,20 +46,23 @@ open_store() {
     assert_equal "$(modes from-backup from-backup/log from-pieces from-pieces/log)" '755 755 755 755'
 }
 
-@test "a tar file, and the store that is restored from it, keep the rights of the group and give others none" {
-    local store
+# Its files get the group of whoever unpacks them, which need not be the store's.
+@test "what a tar file holds is private, and so is its restore until the group is given its rights" {
     open_store
-    (umask 077 && esdb-init own)
-    esdb-init --shared group shared
-    for store in old own shared; do
-        events 3 t | esdb-append -q -S $store
-        mkdir unpacked-$store
-        esdb-backup -q -S $store --tar - | tar -x -p -C unpacked-$store
-        esdb-backup -q restore unpacked-$store/* restored-$store
-    done
-    assert_equal "$(modes unpacked-old/*/{,log,log/*.log,store.yaml}) $(modes restored-old)" '750 750 440 640 750'
-    assert_equal "$(modes unpacked-own/*/{,log,log/*.log,store.yaml}) $(modes restored-own)" '700 700 400 600 700'
-    assert_equal "$(modes unpacked-shared/*/{,log,log/*.log,store.yaml}) $(modes restored-shared)" '2770 2770 440 660 2770'
+    mkdir unpacked
+    esdb-backup -q --tar - | tar -x -p -C unpacked
+    esdb-backup -q restore unpacked/old private
+    chmod -R g+rX unpacked/old
+    esdb-backup -q restore unpacked/old for-group
+    assert_equal "$(modes private for-group for-group/log for-group/store.yaml)" '700 750 750 640'
+}
+
+@test "a user who may not read a continuous backup is told so" {
+    open_store
+    esdb-backup -q --follow --once pieces
+    chmod 0 pieces
+    run -7 as_nobody esdb-backup list pieces
+    chmod 700 pieces
 }
 
 @test "directories that exist keep their modes" {

@@ -105,11 +105,19 @@ static void find_newest(struct reading *r) {
     r->newest->is_newest = true;
 }
 
+static int refuse_other(const char *where, struct esdb_error *err) {
+    int dir = es_open_directory(where);
+    if (dir == -EACCES)
+        return es_fail(err, dir, "%s", where);
+    es_close(&dir);
+    return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", where);
+}
+
 /* Lists the target and chooses a history; 0 means the newest. Call finish() in any case. */
 static int begin(struct reading *r, const struct es_target *t, uint64_t history, struct esdb_error *err) {
     *r = (struct reading){.t = t, .b = ES_NO_BACKUP_READER, .owner = es_target_owner(t), .err = err};
     if (!es_is_continuous(t->where))
-        return es_fail(err, ESDB_EUSAGE, "%s: is not the target of a continuous backup", t->where);
+        return refuse_other(t->where, err);
     int rc = es_backup_reader_init(&r->b, t, true, err);
     if (rc == 0)
         rc = sum_up(r);
