@@ -50,10 +50,12 @@ teardown() {
     esdb-diff shop back
 }
 
-@test "a backup and archives that rclone puts on a local disk are closed to other users" {
+@test "on a local disk, a new directory is closed to other users, and an open one stays open" {
     umask 022
     esdb-scavenge -q --keep 1 --no-require-snapshot --archive="exec:esdb-rclone $PWD/cold" a
     esdb-backup -q --follow --once --no-archive "exec:esdb-rclone $PWD/pieces"
     assert_equal "$(stat -c %a cold pieces | xargs)" '750 750'
-    assert_silent find cold pieces -perm /o=rwx
+    mkdir open
+    esdb-backup -q --follow --once --no-archive "exec:esdb-rclone $PWD/open"
+    assert_silent find open ! -perm -o=r
 }
