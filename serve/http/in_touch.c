@@ -71,7 +71,8 @@ bool sv_pass_node(struct http_exchange *x) {
     }
     if (put_off_step(x))
         return false;
-    if (needs_current_grants(r))
+    /* The first step of a request comes before its token is verified. */
+    if (sv_header(r, "Authorization") && !sv_options.accepts_old_grants)
         return refuse_grants(r);
     return sv_unavailable(r, ES_OUT_OF_TOUCH "; use another node, or add %s to accept old data",
                           ES_ADVICE("--no-warn stale-node"));

@@ -196,12 +196,14 @@ has_lines() {
     for path in '/streams/account?no-warn=stale-node' '/state/account?no-warn=stale-node' /stat; do
         in_background "grants.${#waiting[@]}" get "$path" "${bearer[@]}"
     done
+    in_background "grants.${#waiting[@]}" get /streams/account "${bearer[@]}"
     ESDB_TOKEN_FILE=token run -6 esdb-read -S "$URL" account --no-warn stale-node
     assert_output --partial 'cannot tell whether the token is still valid'
     wait "${waiting[@]}"
     assert_equal "$(sort -u ./*.got)" 503
     assert_file_contains body.0 "$ADVICE no-warn=stale-node"
     assert_file_contains body.7 'cannot tell whether the token is still valid'
+    assert_file_contains body.10 'cannot tell whether the token is still valid'
     TOKEN=$(cat token) expect 503 POST '/streams/account?timeout=10ms&fail-if=%5B%7B%22types%22:%5B%22Paid%22%5D%7D%5D' -d '{"event_type":"T"}'
     for path in '/streams/account?no-warn=stale-node' /stat /metrics /id; do expect 200 GET "$path"; done
     stop_server
