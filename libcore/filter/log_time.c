@@ -435,14 +435,21 @@ bool es_log_time_lacks_path(const struct es_log_time *t) {
     return *t->unread_time.path;
 }
 
+/* The advice has all paths, in the form that the web page turns into a link. */
 static void warn_of_path(const struct es_log_time *t) {
-    struct es_buffer option = {0};
-    es_add_log_time_option(&option, t->unread_time.path);
+    struct es_buffer options = {0};
+    for (const struct source *s = t->sources; s < t->sources + t->count; s++) {
+        char path[ES_SHELL_WORD_ROOM];
+        snprintf(path, sizeof path, "%s%s%.*s", s->order ? s->order : "", s->order ? " " : "", (int)s->text.len,
+                 s->text.at);
+        es_add_log_time_option(&options, path);
+    }
+    es_add_log_time_option(&options, t->unread_time.path);
     es_failure_once(ES_WARN_UNREADABLE_TIMES,
                     "--log-time: events such as that at position %" PRIu64 " were left out, although they have a time; "
-                    "lines of text and JSON each need a path, so add %.*s",
-                    t->unread_position, (int)option.len, option.len > 0 ? option.chars : "");
-    es_buffer_release(&option);
+                    "for both text and JSON, use %.*s",
+                    t->unread_position, (int)options.len, options.len > 0 ? options.chars : "");
+    es_buffer_release(&options);
 }
 
 void es_log_time_note_untimed(struct es_log_time *t, const struct esdb_event *e) {

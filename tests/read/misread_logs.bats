@@ -133,16 +133,19 @@ answers() {
     lines log-text Welcome '2024-03-05 10:00:00 a' '2024-03-05 10:00:02 b'
     echo '{"ts":1709632801,"msg":"c"}' | esdb-append -q --json -t Line log-json
     fails unreadable-times esdb-read 'log-*' --log-time .data
-    assert_regex "$stderr" 'add --log-time \.data\.ts '
+    assert_regex "$stderr" 'use --log-time \.data --log-time \.data\.ts '
     fails unreadable-times esdb-read 'log-*' --log-time .data --grep c -n 1 --no-warn missing-time
     fails unreadable-times esdb-read 'log-*' --log-time .data --count-by hour --threads 3
     fails unreadable-times esdb-read 'log-*' --log-time .data --parse '<_> <_> <word>'
     fails unreadable-times esdb-read 'log-*' --log-time .data.ts
-    assert_regex "$stderr" 'add --log-time \.data '
+    assert_regex "$stderr" 'use --log-time \.data\.ts --log-time \.data '
     answers $'1\n0\n2' esdb-read 'log-*' --log-time .data --log-time .data.ts --jq .version
     answers $'1\n2' esdb-read 'log-*' --log-time .data --no-warn unreadable-times --jq .version
     echo "{\"time\":\"$now\"}" | esdb-append -q --json -t Line live
     fails unreadable-times esdb-read log-text live --log-time .data
+    start_server
+    run -0 curl -s "$URL/streams/live?log-time=.data&since=2024-03-05"
+    assert_output --partial 'use log-time=.data&log-time=.data.time'
 }
 
 @test "events that have no time, or only lack the field, may be left out of a timeline" {
