@@ -126,13 +126,17 @@ static jv next_input(jq_state *state, void *unused) {
     return next;
 }
 
+/* After halt_error, libjq 1.6 frees its message again for each later input, which damages their values. */
+#define WITHOUT_HALT_ERROR "def halt_error: halt; def halt_error($status): halt; "
+
 /* Compiles the first `len` bytes of the source. Returns NULL if they are no program. */
 static jq_state *compile(size_t len) {
     jq_state *jq = jq_init();
     const char *prelude = start.mode == ES_JQ_REDUCE ? updates_prelude(source) : "";
+    const char *halting = strstr(source, "halt_error") ? WITHOUT_HALT_ERROR : "";
     char *part;
 
-    if (!jq || asprintf(&part, "%s%.*s", prelude, (int)len, source) < 0)
+    if (!jq || asprintf(&part, "%s%s%.*s", prelude, halting, (int)len, source) < 0)
         _exit(ES_JQ_EXIT_MEMORY);
     time_limit_set(COMPILE_MS);
     jq_set_nomem_handler(jq, on_no_memory, NULL); /* jq_next() installs it in place of main's */

@@ -179,6 +179,17 @@ is_past_its_start() {
     assert_output $'1\n3'
 }
 
+@test "halt_error leaves the other events and the state intact" {
+    new_store
+    seq 100 | jq -c '{event_type: "T", data: {n: .}}' | esdb-append -q s
+    run_split esdb-read s --jq 'if .data.n % 10 == 0 then halt_error else .data.n end'
+    assert_failure 8
+    assert_output "$(seq 100 | grep -v 0$)"
+    # shellcheck disable=SC2016 # a variable of jq
+    run_split esdb-fold s --skip-invalid --reduce 'if $event.data.n % 10 == 0 then halt_error(1) else .items += [$event.data.n] end'
+    assert_output "{\"items\":[$(seq 100 | grep -v 0$ | paste -s -d ,)]}"
+}
+
 @test "escape: halt_error prints nothing" {
     fails '"canary" | halt_error' 'halt is not available here'
     fails '"canary" | halt_error(0)' 'halt is not available here'
