@@ -171,8 +171,8 @@ esdb-tail: try 'esdb-tail --help'"
 
 @test "a signal ends it at once, status 0" {
     for signal in TERM INT; do
-        # A background job of a shell ignores SIGINT: env gives it back.
-        env --default-signal=INT esdb-tail --all >out 2>errors &
+        # A background job of a shell ignores SIGINT: env gives it back. At its exit, a process would sleep while LeakSanitizer works.
+        env --default-signal=INT ASAN_OPTIONS="${ASAN_OPTIONS:-}:detect_leaks=0" esdb-tail --all >out 2>errors &
         tail=$!
         wait_for 60 is_idle "$tail"
         wait_for 60 is_quiet "$tail"
