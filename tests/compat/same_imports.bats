@@ -27,7 +27,9 @@ agrees() {
     for action in stop skip; do
         outcome "$OLD/esdb-append" --on-error "$action" "$@" >old
         outcome esdb-append --on-error "$action" "$@" >new
-        diff -a old new
+        # This version adds where an invalid event begins.
+        LC_ALL=C sed '/^esdb-append: /s/; the event that begins on line [0-9]* may have been cut off$//' new >comparable
+        diff -a old comparable
     done
     [ "$(grep -ac '^{' new)" -ge 20 ]
     grep -aq '^esdb-append: .*line [0-9]' new
