@@ -12,14 +12,14 @@ struct range {
     esdb *db;
     esdb_cursor *cursor;
     struct esdb_event event; /* valid if rc is 0 */
+    struct esdb_error why;   /* `event` may point into it */
     int rc;
 };
 
 static void advance(struct range *r) {
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    struct esdb_error why = {0};
 
-    r->rc = es_sub_next_waiting(r->db, r->cursor, &r->event, &why);
+    r->rc = es_sub_next_waiting(r->db, r->cursor, &r->event, &r->why);
     es_audience_swap(user);
 }
 

@@ -110,6 +110,14 @@ next_run_has() {
     next_run_has '' m
 }
 
+# bats test_tags=quick
+@test "a change of filter counts the handled events also beside one on which the old filter fails" {
+    run_split esdb-tail --ack stdin --name m 'o*' --select 'if .position == 2 then error else true end' <<<$'1\n3'
+    run_split esdb-tail --name m 'o*' --change --once
+    assert_equal "$status $(positions <<<"$output")" '0 0 1 2 3 4 5 6 7'
+    assert_regex "$stderr" 'm: 3 handled events after the checkpoint will be delivered again'
+}
+
 @test "a change of filter or a seek skips nothing, and says how many handled events come again" {
     for name in wider moved; do acknowledge '2 4 6' $name 'o*' -t Even; done
     acknowledge '1 2 3' narrower 'o*'
