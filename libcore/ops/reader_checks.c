@@ -268,7 +268,7 @@ static const char *advise_range(const struct esdb_query *q, struct es_read_purpo
     if (purpose.decides)
         return ES_DECISION_ADVICE;
     if (w == ES_WARN_REMOVED_EVENTS && es_union_log_time(q->match).at)
-        return ES_ADVICE("their logged times are unknown; --from TIME begins with what was appended then");
+        return "their logged times are unknown; --from TIME begins with what was appended then";
     return "select a later range";
 }
 
@@ -280,7 +280,7 @@ static int fail_on_lack(esdb *db, const struct esdb_query *q, struct es_read_pur
     const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, &check, &why);
 
     if (rc == ESDB_EINCOMPLETE)
-        return es_failure(w, "%s (%s)", why.text, advise_range(q, purpose, w));
+        return es_failure(w, "%s (%s)", why.text, ES_ADVICE(advise_range(q, purpose, w)));
     return rc == 0 ? 0 : es_failure(w, "cannot tell whether events are missing: %s", why.text);
 }
 
