@@ -189,7 +189,8 @@ class World:
         statement = f"SELECT {'count(*)' if question.kind == 'count' else 'event_id'} FROM esdb_events('store') WHERE {streams}"
         statement += f" AND event_type = '{question.type}'" if question.type else ''
         statement += f" ORDER BY position {'DESC' if question.reverse else ''} LIMIT {question.limit or -1}"
-        result = subprocess.run(['sqlite3', '-batch', '-init', '/dev/null', ':memory:', f".load '{self.tools}/../esdb'", statement],
+        result = subprocess.run([REPO / 'tests/sql/with-extension', 'sqlite3', '-batch', '-init', '/dev/null', ':memory:', '.load esdb', statement],
+                                env=os.environ | {'BUILD_DIR': os.path.dirname(self.tools)},
                                 capture_output=True, text=True, timeout=120, cwd=self.work)
         status = INCOMPLETE if result.returncode != 0 and 'archive' in result.stderr else result.returncode
         return answer_in(question, status, result.stdout, result.stderr)

@@ -11,8 +11,7 @@ log_sum() { cat s/log/* | cksum; }
 
 # in_python CODE: runs it with the open `store`.
 in_python() {
-    PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python LD_LIBRARY_PATH=$(dirname "$(command -v esdb-read)")/.. \
-        python3 -c "import libesdb; store = libesdb.Store('s'); $1"
+    "$REPO/tests/python/bin/python3" -c "import libesdb; store = libesdb.Store('s'); $1"
 }
 
 # refuses REGEX COMMAND...: it fails with status 9, and changes nothing.
@@ -166,7 +165,7 @@ outlive_events() {
     assert_equal "$(status_of POST 'a2/truncate?before=3')" 409
     assert_equal "$(status_of DELETE 'a3?hard&confirm=a3')" 409
     assert_regex "$(status_of DELETE 'a3?hard&confirm=a3&keep-state=total')" '^20'
-    PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python LD_LIBRARY_PATH=$(dirname "$(command -v esdb-read)")/.. python3 - <<'END'
+    "$REPO/tests/python/bin/python3" - <<'END'
 import libesdb
 store = libesdb.Store('s')
 for call in lambda: store.erase('a-6'), lambda: store.delete('a2', hard=True), lambda: store.truncate('a2', before=3):
