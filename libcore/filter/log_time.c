@@ -411,23 +411,35 @@ static void try_orders(struct es_log_time *t, const struct source *s, const stru
         }
 }
 
-/* Returns whether the event is JSON and all paths are for lines of text, or the reverse. An object that merely lacks a member is
- * no such case, since a question may be about those that have it. */
-static bool is_of_other_kind(const struct es_log_time *t, const struct esdb_event *e) {
-    const bool is_object = !e->binary && fmt_text_begins(e->data, "{");
+static bool has_any_path(const struct es_log_time *t, const struct esdb_event *e) {
     char room[BEGINNING];
     for (const struct source *s = t->sources; s < t->sources + t->count; s++)
-        if (s->is_line != is_object || text_at(&s->path, e, room).at)
+        if (text_at(&s->path, e, room).at)
+            return true;
+    return false;
+}
+
+/* Returns whether the paths were meant for such a time. Those of the other kind, for text instead of JSON or the reverse, say nothing
+ * against that, and neither does another name for the time of an entry. But a question about .data.shipped may be meant only for the
+ * events that have it. */
+static bool is_meant(const struct es_log_time *t, const struct esdb_event *e, const struct es_own_time *own) {
+    const bool is_object = !e->binary && fmt_text_begins(e->data, "{");
+    const bool is_time_of_entry = !own->is_date_alone && es_ends_in_time_name(fmt_text(own->path));
+    for (const struct source *s = t->sources; s < t->sources + t->count; s++)
+        if (s->is_line != is_object && !(is_time_of_entry && es_ends_in_time_name(s->text)))
             return false;
     return true;
 }
 
 static void seek_unread_time(struct es_log_time *t, const struct esdb_event *e) {
     uint8_t *searched = &t->searched[fmt_checksum(e->stream_id.at, e->stream_id.len) % SEARCHED_SLOTS];
-    if (es_log_time_lacks_path(t) || *searched > ES_BANNER_LINES_MAX || !is_of_other_kind(t, e))
+    if (es_log_time_lacks_path(t) || *searched > ES_BANNER_LINES_MAX || has_any_path(t, e))
         return;
     ++*searched;
-    t->unread_time = es_find_own_time(e, false);
+    const struct es_own_time own = es_find_own_time(e, false);
+    if (!is_meant(t, e, &own))
+        return;
+    t->unread_time = own;
     t->unread_position = e->position;
 }
 
@@ -447,7 +459,7 @@ static void warn_of_path(const struct es_log_time *t) {
     es_add_log_time_option(&options, t->unread_time.path);
     es_failure_once(ES_WARN_UNREADABLE_TIMES,
                     "--log-time: events such as that at position %" PRIu64 " were left out, although they have a time; "
-                    "for both text and JSON, use %.*s",
+                    "to include them, use %.*s",
                     t->unread_position, (int)options.len, options.len > 0 ? options.chars : "");
     es_buffer_release(&options);
 }

@@ -85,7 +85,7 @@ bool es_log_time_has_read_any(const struct es_log_time *t);
 /* Returns whether many events were left out only because the order of their dates is missing. */
 bool es_log_time_lacks_order(const struct es_log_time *t);
 
-/* Returns whether a JSON event with a time was left out because all paths are for lines of text, or the reverse. */
+/* Returns whether an event was left out only because it has its time at another path. */
 bool es_log_time_lacks_path(const struct es_log_time *t);
 
 /* Returns whether a time that was read had no zone, and was taken as local. A Unix time needs none. */

@@ -67,6 +67,14 @@ static bool is_time_name(struct esdb_text key) {
     return false;
 }
 
+bool es_ends_in_time_name(struct esdb_text path) {
+    size_t begin = path.len;
+
+    while (begin > 0 && path.at[begin - 1] != '.' && path.at[begin - 1] != '[')
+        begin--;
+    return is_time_name((struct esdb_text){path.at + begin, path.len - begin});
+}
+
 /* Length decides last, because a time is shorter than a message that contains one. */
 static bool is_better(const struct candidate *a, const struct candidate *b) {
     if (a->is_named != b->is_named)

@@ -32,6 +32,9 @@ struct es_own_time {
 /* Times after the append are ignored, because they cannot say when the event was logged. `is_parsed`: by --parse. */
 struct es_own_time es_find_own_time(const struct esdb_event *e, bool is_parsed);
 
+/* Returns whether the last name of a path is one that logs give to the time of an entry, such as time or ts. */
+bool es_ends_in_time_name(struct esdb_text path);
+
 /* A log may begin with an empty line or a banner. */
 bool es_may_be_banner(const struct esdb_event *e, const struct es_own_time *own);
 

@@ -148,6 +148,19 @@ answers() {
     assert_output --partial 'use log-time=.data&log-time=.data.time'
 }
 
+@test "a timeline fails if JSON logs have different names for their time, and the advice works" {
+    echo '{"time":"2024-03-05T10:00:02Z"}' | esdb-append -q --json -t Line log-web
+    echo '{"ts":1709632801.5}' | esdb-append -q --json -t Line log-zap
+    echo '{"@timestamp":"2024-03-05T10:00:00Z"}' | esdb-append -q --json -t Line ecs
+    fails unreadable-times esdb-read 'log-*' --log-time .data.time
+    assert_regex "$stderr" 'use --log-time \.data\.time --log-time \.data\.ts '
+    fails unreadable-times esdb-read ecs log-web --log-time .data --log-time '.data["@timestamp"]'
+    answers $'"log-zap"\n"log-web"' esdb-read 'log-*' --log-time .data.time --log-time .data.ts --jq .stream_id
+    esdb-append -q -t Shipped -d shipped=2024-03-06T10:00:00Z order
+    esdb-append -q -t Booked -d date=2024-03-06 booking
+    answers 1 esdb-read log-web order booking --log-time .data.time --since 2024-03-05 --count
+}
+
 @test "events that have no time, or only lack the field, may be left out of a timeline" {
     lines app '2024-03-05 10:00:00 a'
     esdb-append -q -t Born -d birthday=1980-01-01 people
