@@ -185,15 +185,25 @@ static bool find_missed(const struct field *f, struct esdb_text value, struct es
     return false;
 }
 
+static int refuse_missed(const struct field *f, const char *prefix, struct esdb_text missed, struct esdb_error *err) {
+    return es_fail(err, ESDB_EINCOMPLETE,
+                   "--optional %s does not match %s%.*s, which would stay plaintext; correct the path or, if that is "
+                   "another field, add --no-warn encryption",
+                   f->path, prefix, (int)missed.len, missed.at);
+}
+
 /* All fields must have been located in the line. */
 static int check_absent_fields(struct esdb_text line, struct esdb_error *err) {
-    struct esdb_text slip = {0};
-    for (const struct field *f = fields; f < fields + field_count; f++)
-        if (!f->value.at && !es_is_accepted(ES_WARN_ENCRYPTION) && find_missed(f, line, fmt_text(f->path), &slip))
-            return es_fail(err, ESDB_EINCOMPLETE,
-                           "--optional %s does not match %.*s, which would stay plaintext; correct the path or, if "
-                           "that is another field, add --no-warn encryption",
-                           f->path, (int)slip.len, slip.at);
+    for (const struct field *f = fields; f < fields + field_count; f++) {
+        const struct esdb_text path = fmt_text(f->path);
+        struct esdb_text slip = {0}, data;
+        if (f->value.at || es_is_accepted(ES_WARN_ENCRYPTION))
+            continue;
+        if (find_missed(f, line, path, &slip))
+            return refuse_missed(f, "", slip, err);
+        if (!f->was_present && fmt_json_find(line, "data", &data) && find_missed(f, data, path, &slip))
+            return refuse_missed(f, ".data", path, err);
+    }
     return 0;
 }
 

@@ -91,6 +91,15 @@ ended_with() {
     refute_output --partial secret
 }
 
+@test "so does an optional path that lacks .data" {
+    local line='{"data":{"user":1,"email":"secret"}}'
+    run -9 esdb-crypt encrypt --subject .data.user --optional .email <<<"$line"
+    assert_output --partial '--optional .email does not match .data.email,'
+    refute_output --partial secret
+    run -0 esdb-crypt encrypt --subject .data.user --optional .email --field .data.email <<<"$line"
+    run -0 esdb-crypt encrypt --subject .data.user --optional .email <<<$'{"email":1,"data":{"user":1}}\n'"$line"
+}
+
 @test "an optional field may be absent beside other names, and beside similar ones that leak nothing" {
     passes() { esdb-crypt encrypt --subject .user "${@:2}" <<<"$1"; }
     passes '{"id":1,"cart":1,"photo":1,"page":1,"address1":1}' --optional={.ip,.card,.phone,.age,.address2}
