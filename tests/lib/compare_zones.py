@@ -2,8 +2,7 @@
 """Compares random searches with the same searches in a twin store without zones, in which nothing is skipped or skimmed.
 
 A seed fixes the stores and the searches. The output, the messages and the exit status must be equal, also if the zones are damaged. If the
-log is damaged, the search may leave that unreported, unless the damaged event is a deletion or an erasure. A search by a pattern may also
-pass over one in a stream that it does not match, because it can take the index of streams where its twin scans.
+log is damaged, the search may leave that unreported, unless the damaged event is a deletion or an erasure.
 
 With --tiny, the tools must have sanitizers. They then make zones of 2 KiB, and read with a random mix of other tiny sizes. Otherwise the
 events are padded, so that a zone has few of them."""
@@ -11,7 +10,6 @@ events are padded, so that a zone has few of them."""
 import argparse
 import collections
 import contextlib
-import fnmatch
 import json
 import os
 import random
@@ -62,7 +60,6 @@ class Comparison:
         self.counts: collections.Counter[str] = collections.Counter()
         self.part = self.scale.per_zone * self.scale.part  # events
         self.end = 0  # of the positions
-        self.deleted_from = ''  # the stream of the deletion that was damaged last
 
     def run(self, twin: str, command: list[str], given: str = '') -> Answer:
         variables = ENVIRONMENT | {'TINY_SIZES': str(self.sizes)} | (WITHOUT_AVX2 if twin == 'bare' else {})
@@ -149,7 +146,6 @@ class Comparison:
         logs = {log.name: log.read_bytes().rstrip(b'\0') for log in sorted(Path('zoned', store).glob('log/*.log'))}
         if hits_deletion:
             name, at = self.rng.choice([(name, found.end()) for name, content in logs.items() for found in re.finditer(rb'\$meta:', content)])
-            self.deleted_from = next(stream for stream in ('app', 'web', 'gone') if logs[name].startswith(stream.encode(), at))
             at += self.rng.randrange(30)
         else:
             name = self.rng.choice(list(logs))
@@ -183,8 +179,7 @@ class Comparison:
             damaged, actual = self.run('bare', command), self.run('zoned', command)
         self.counts['damage unreported'] += actual != damaged
         if hits_deletion:
-            is_unrelated = '*' in command[3] and not fnmatch.fnmatchcase(self.deleted_from, command[3])
-            return actual == damaged or (is_unrelated and actual == expected), damaged, actual
+            return actual == damaged, damaged, actual
         if re.search(rb'wrong-format|unreadable-times', expected.messages):  # a damaged line might have fitted, so it is only a note
             return actual.output in (expected.output, damaged.output), damaged, actual
         # A damaged block can span zones, and only its part in those that are read is reported.
