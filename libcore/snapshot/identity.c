@@ -19,6 +19,8 @@ struct es_snapshot_identity es_snapshot_identify(struct esdb_text metadata) {
     } else if (id.aggregate.at) {
         id.saver = ES_SAVER_AGGREGATE;
         id.upcasts = es_json_number(id.aggregate, "upcast_at", &upcast_at);
+    } else if (fmt_text_is(fmt_json_get(metadata, "kind"), "\"" ES_KIND_OF_PROGRAMS "\"")) {
+        id.saver = ES_SAVER_PROGRAM;
     }
     return id;
 }

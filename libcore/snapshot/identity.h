@@ -12,6 +12,7 @@
 
 enum es_saver {
     ES_SAVER_UNNAMED,   /* a program or a user; such a snapshot replaces the earlier ones of its version */
+    ES_SAVER_PROGRAM,   /* a program that has named its kind, so that it replaces no snapshot of another kind */
     ES_SAVER_AGGREGATE, /* a program that has loaded the stream as an aggregate */
     ES_SAVER_FOLD,      /* a fold, or somebody who has named one */
 };

@@ -38,7 +38,7 @@ struct es_snapshot_kinds {
     uint64_t begin, first; /* the stream begins with this version, and the log has it from that one on */
 
     struct es_pool texts;
-    struct es_buffer by_programs; /* struct es_snapshot_place: neither a fold's nor an aggregate's */
+    struct es_buffer by_programs; /* struct es_snapshot_place: of those whose saver is unnamed */
     struct es_buffer unfit;       /* uint64_t: the ends of the aggregates' snapshots that do not fit the schemas */
     uint64_t lowest_unfit;
     esdb_schemas *schemas; /* NULL: not needed yet */

@@ -144,6 +144,12 @@ static int look(esdb *db, struct esdb_text stream, struct es_snapshot_walk *w, s
     return rc == ESDB_END ? 0 : rc;
 }
 
+/* Spares the usual save a walk over all snapshots: it has a new version, or the stream has its first events. */
+static bool may_replace_fold(const struct fmt_snapshot *s, const struct es_snapshot_walk *w) {
+    return w->has_latest && w->latest >= s->version && w->tombstones.truncated_before > 0 &&
+           es_snapshot_identify(s->metadata).saver == ES_SAVER_UNNAMED;
+}
+
 static int out_of_time(struct esdb_text stream, uint64_t deadline, struct esdb_error *err) {
     return es_monotonic_ms() <= deadline
                ? 0
@@ -165,6 +171,8 @@ static int save(esdb *db, struct esdb_text stream, struct fmt_snapshot *s, const
             rc = check_state(db, stream, s->sources, then, &now, err);
         if (rc == 0)
             rc = look(db, stream, &w, err);
+        if (rc == 0 && may_replace_fold(s, &w))
+            rc = es_snapshot_check_replacement(db, stream, s->version, err);
         if (rc < 0)
             return rc;
         s->from = now.deleted_before;

@@ -55,6 +55,10 @@ def kind_of(metadata):
     return said.get("fold", '"aggregate"' if "$aggregate" in said else '"program"')
 
 
+def is_unnamed(metadata: str | None) -> bool:
+    return kind_of(metadata) == '"program"' and members(metadata or "").get("kind") != '"program"'
+
+
 class Snapshot:
     """Parses a snapshot event; raises ValueError if it is not one."""
 
@@ -129,7 +133,7 @@ def count(events, stream):
             saved += [s] if s.since == deleted_before else []
         elif s.deleted_kind:
             kind = kind_of(s.deleted_kind)
-            replaced = {other.version: other.position for other in saved if kind == kind_of(other.metadata) == '"program"'}
+            replaced = {other.version: other.position for other in saved if kind == '"program"' and is_unnamed(other.metadata)}
             saved = [other for other in saved if kind_of(other.metadata) != kind and other.position > replaced.get(other.version, -1)]
         else:
             saved = [other for other in saved if not s.first <= other.version <= s.last]

@@ -101,7 +101,9 @@ assert_nowhere() {
     put s 4
     esdb-link run --once
     assert_fold 01234 l
-    echo '"7"' | esdb-snapshot save -q --link l --version 3
+    run -9 esdb-snapshot save -q --link l --version 3 <<<'"7"'
+    needs_release 1.5.0 esdb-snapshot
+    "$OLD/esdb-snapshot" save -q --link l --version 3 <<<'"7"'
     run -9 fold l
     run_split fold l --keep-state=program
     assert_equal "$status: ${output//word/}" '0: "74"'

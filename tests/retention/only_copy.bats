@@ -93,15 +93,22 @@ outlive_events() {
     assert_output --partial 'a: events are kept for the fold "old"'
 }
 
+# correct OPTION...: only version 1.5 saves over the only copy of a fold's state without naming the fold.
+correct() {
+    [[ $* != *fold=* ]] || { esdb-snapshot save -q "$@"; return; }
+    "$OLD/esdb-snapshot" save -q "$@"
+}
+
 # purge OPTION...: follows esdb-scavenge(1) to remove personal data from the state of the fold, which is given by $fold.
 purge() {
+    [ $# -gt 0 ] || needs_release 1.5.0 esdb-snapshot
     esdb-append -q -t T -d who=SECRET a
     put a 1 3
     esdb-fold "${fold[@]}" --save-snapshot a
     esdb-scavenge -q --keep 1 a
     put a 4 5
     esdb-fold "${fold[@]}" --save-snapshot a
-    echo '{"n":{"$sum":5}}' | esdb-snapshot save -q --version 5 "$@" a
+    echo '{"n":{"$sum":5}}' | correct --version 5 "$@" a
     esdb-stream set --max-count 1 '$snapshot:a'
     seal
     grep -rqa SECRET s
@@ -169,6 +176,7 @@ purge() {
 }
 
 @test "the policy that removes a corrected snapshot names, once, the other states that it spares" {
+    needs_release 1.5.0 esdb-snapshot
     local correction
     for correction in by=hand fold=tagged; do
         put "$correction" 1 10
@@ -176,7 +184,7 @@ purge() {
         put "$correction" 11 11
         plain --save-snapshot "$correction"
         esdb-scavenge -q --keep 2 "$correction"
-        echo '{}' | esdb-snapshot save -q --version 10 -m "$correction" "$correction"
+        echo '{}' | correct --version 10 -m "$correction" "$correction"
         esdb-stream set --max-count 1 "\$snapshot:$correction"
         seal
         run -0 esdb-scavenge -q --strict

@@ -147,7 +147,8 @@ files_with_address() { grep -rl $ADDRESS "$ESDB_STORE" | wc -l; }
 }
 
 @test "a snapshot that a deleted program had replaced does not come back when that is emptied" {
-    echo "{\"email\":\"new\",\"note\":\"cy\"}" | esdb-snapshot save -q --version 1 user-7
+    needs_release 1.5.0 esdb-snapshot
+    echo "{\"email\":\"new\",\"note\":\"cy\"}" | "$OLD/esdb-snapshot" save -q --version 1 user-7
     run -0 esdb-scavenge -q --erase-selected user-7 --tag cy --no-require-snapshot
     run -4 esdb-snapshot load user-7
 }
