@@ -58,13 +58,38 @@ static int find_own(struct search *search, struct esdb_snapshot *s, struct esdb_
 
 /* ---- that of a former fold ---- */
 
+static bool is_own_from_program(void *fold, const struct es_snapshot_identity *id) {
+    struct es_snapshot_identity unmarked = *id;
+    unmarked.is_from_program = false;
+    return id->is_from_program && es_fold_is_own(fold, &unmarked);
+}
+
+/* A fold of 1.5 has continued a program's state in snapshots of its own, which may be all that is left of it. Replaces *former, which
+ * may be empty, by the highest of those if that is later. */
+static int follow_program(const struct search *search, struct esdb_snapshot *former, struct esdb_error *err) {
+    struct esdb_snapshot own;
+    const int rc =
+        es_snapshot_find(search->db, search->stream, &search->wanted, is_own_from_program, search->fold, &own, err);
+    if (rc < 0)
+        return rc;
+    const bool is_later = !former->memory || (own.position > former->position && own.version >= former->version);
+    esdb_snapshot_release(is_later ? former : &own);
+    if (is_later)
+        *former = own;
+    return 0;
+}
+
 /* Replaces *s, which is the fold's own or empty, if the fold needs the former snapshot or would go back past a preferred one. */
 static int prefer_former(struct search *search, bool lacks_events, struct esdb_snapshot *s, struct esdb_error *err) {
-    struct esdb_snapshot former;
-    bool is_preferred;
-    const int rc = es_former_snapshot_find(search->db, search->stream, search->wanted, search->fold->former_kind,
-                                           &former, &is_preferred, err);
-    if (rc < 0)
+    const struct esdb_text kind = search->fold->former_kind;
+    struct esdb_snapshot former = {0};
+    bool is_preferred = fmt_text_is(kind, ES_KIND_OF_PROGRAMS);
+    int rc = es_former_snapshot_find(search->db, search->stream, search->wanted, kind, &former, &is_preferred, err);
+    if ((rc == 0 || rc == ESDB_ENOTFOUND) && fmt_text_is(kind, ES_KIND_OF_PROGRAMS))
+        rc = follow_program(search, &former, err);
+    if (rc < 0 && rc != ESDB_ENOTFOUND)
+        esdb_snapshot_release(&former);
+    if (!former.memory)
         return rc == ESDB_ENOTFOUND ? 0 : rc;
     if (s->memory)
         search->is_former = is_preferred && former.position > s->position && former.version >= s->version;

@@ -11,6 +11,8 @@ put() { printf '%s\n' "${@:2}" | esdb-append -q --json -t "${TYPE:-Paid}" "$1"; 
 cut_before() { esdb-scavenge -q --no-require-snapshot --no-warn affected-consumers --before-version "$@"; }
 newest() { esdb-snapshot list "$1" | jq -csr "max_by(.position).metadata$2"; }
 program_saves() { esdb-snapshot save -q --version "$2" "${@:4}" "$1" <<<"$3"; }
+# Only version 1.5 saves over the only copy of a fold's state without naming the fold.
+replace_with_1_5() { needs_release 1.5.0 esdb-snapshot && "$OLD/esdb-snapshot" save -q --version "$2" "$1" <<<"$3"; }
 multiply() { esdb-schema register -q --no-warn affected-consumers Paid --replace --version 2 --step-jq "1=.data *= $1"; }
 erase() { esdb-scavenge -q --no-warn affected-consumers --no-require-snapshot --erase "$(esdb-read "$1" --versions "$2" | jq -r .event_id)"; }
 old() { esdb-fold --reduce '. + $event.data' "$@"; }
@@ -167,7 +169,7 @@ outlive_events() {
         old $stream --save-snapshot
     done
     program_saves named 2 100 -m "fold=$kind"
-    program_saves anonymous 2 100
+    replace_with_1_5 anonymous 2 100
     gives 100 new named --init 0 --keep-state="$kind"
     run -9 new anonymous --init 0 --keep-state="$kind"
     refute_output --partial "$kind"
@@ -294,7 +296,7 @@ outlive_events() {
     gives 123 new a --keep-state="$kind" --strict
     program_saves a 1 50 -m '$aggregate=x'
     gives 15 old a --strict
-    program_saves a 1 1000
+    replace_with_1_5 a 1 1000
     run -9 old a --save-snapshot
     refute_output --partial "$kind"
     gives 108 old a --keep-state=program --save-snapshot
@@ -316,6 +318,62 @@ outlive_events() {
     gives 100 old b --strict
 }
 
+@test "--keep-state=program keeps what 1.5 has folded from a corrected state, although that state is gone" {
+    needs_release 1.5.0 esdb-fold esdb-snapshot
+    for stream in pruned scavenged; do
+        put $stream 1 2
+        "$OLD/esdb-snapshot" save -q --version 1 $stream <<<100
+        put $stream 4 8
+        "$OLD/esdb-fold" $stream --reduce '. + $event.data' --save-snapshot
+        put $stream 16
+    done
+    "$OLD/esdb-snapshot" prune -q --keep 1 pruned
+    cut_before 4 scavenged
+    for stream in pruned scavenged; do
+        gives 128 old $stream --keep-state=program --save-snapshot
+        gives 128 old $stream --strict
+    done
+}
+
+@test "a program does not replace the only copy of a fold's state, and both pieces of advice work" {
+    outlive_events a
+    run -9 program_saves a 1 100
+    assert_output --regexp "add -m kind=program; .* add -m fold='$kind'"
+    gives 3 old a
+    program_saves a 1 100 -m kind=program
+    gives 3 old a
+    gives 100 esdb-snapshot load a
+    esdb-stream set --max-count 1 '$snapshot:a'
+    put filler 1
+    erase filler 0 # seals the active segment
+    esdb-scavenge -q
+    gives 3 old a
+    gives 100 esdb-snapshot load a
+    esdb-snapshot delete -q --kind program --no-require-snapshot a
+    gives 3 old a
+    program_saves a 1 200 -m "fold=$kind"
+    gives 200 old a
+}
+
+@test "a program saves without naming its kind if no fold would lose its only state" {
+    put whole 1 2
+    old whole --save-snapshot
+    program_saves whole 1 100
+    gives 3 old whole
+
+    put archived 1 2
+    old archived --save-snapshot
+    esdb-scavenge -q --archive --before-version 2 archived
+    program_saves archived 1 100
+    gives 3 old archived
+
+    outlive_events later
+    put later 4
+    program_saves later 2 100
+    program_saves later 2 200
+    gives 7 old later
+}
+
 @test "a corrected state purges data from the store, whether or not it names the fold" {
     for stream in named anonymous; do
         put $stream '{"address":"Elm Street"}'
@@ -325,7 +383,7 @@ outlive_events() {
         esdb-fold $stream --save-snapshot
     done
     program_saves named 1 '{"paid":true}' -m fold=tagged
-    program_saves anonymous 1 '{"paid":true}'
+    replace_with_1_5 anonymous 1 '{"paid":true}'
     gives '{"paid":true}' esdb-fold anonymous --keep-state=program --save-snapshot
     for stream in named anonymous; do
         put $stream '{"sent":true}'
