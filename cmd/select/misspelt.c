@@ -7,6 +7,7 @@
 #include "cmd/process/process.h"
 #include "cmd/process/served.h"
 #include "cmd/select/evidence.h"
+#include "cmd/select/grep_patterns.h"
 #include "cmd/select/query_options.h"
 #include "cmd/select/sample.h"
 #include "libcore/base/json_writer.h"
@@ -162,6 +163,7 @@ static bool prints_states(void) {
 int cmd_refuse_mistakes(esdb *db) {
     if (!has_joined_types && cmd_may_read_all())
         has_joined_types = es_check_joined_types(db, cmd_selection()) != 0;
+    cmd_check_spaces_of_patterns(db, cmd_selection());
     if (prints_states())
         es_warn_of_mistakes_before_fold(cmd_selection());
     else

@@ -20,8 +20,8 @@ void cmd_suggest_for_follower(esdb *db, const struct esdb_query *q);
 /* For a stream that was just reported as missing. */
 void cmd_suggest_stream(esdb *db, struct esdb_text name);
 
-/* Gives a failure for the mistakes of libcore/filter/mistakes.h, and for --type A,B if the store has events of each of these types,
- * and none of the type "A,B". Returns like cmd_stop_after_failure(). */
+/* Gives a failure for the mistakes of libcore/filter/mistakes.h and grep_patterns.h, and for --type A,B if the store has events
+ * of each of these types, and none of the type "A,B". Returns like cmd_stop_after_failure(). */
 int cmd_refuse_mistakes(esdb *db);
 
 /* Reports the failures that were given so far, and returns their exit status, or 0. */

@@ -6,9 +6,9 @@
 
 #include "cmd/options/parser.h"
 #include "cmd/output/events.h"
+#include "cmd/select/grep_patterns.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/link_option.h"
-#include "libcore/filter/grep.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
 #include "libcore/filter/syntax/named_field.h"
@@ -69,7 +69,9 @@ static void check_options(void) {
         cmd_usage_error("--link cannot be used with a STREAM, --all, --system, --literal or --regex; leave them out, "
                         "because the link selects the streams");
     if (q->stream_count == 0 && !(q->flags & ESDB_ALL) && !chosen.link && (q->id_count == 0 || q->flags & ESDB_INVERT))
-        cmd_usage_error("no streams given; name them or use --all");
+        cmd_usage_error("no streams given; name them or use --all%s",
+                        cmd_was_given("name") ? ", or leave out the filters and --upcast to use the recorded ones"
+                                              : "");
 }
 
 /* Warns of \d, which means the letter d in a POSIX expression. */
@@ -194,35 +196,6 @@ struct es_log_time *cmd_log_time(void) {
     return log_time;
 }
 
-/* An invalid regular expression fails only when it meets an event, and by then a subscription would have saved it. */
-static void check_grep_pattern(const char *option, const char *pattern) {
-    struct esdb_error err = {0};
-
-    if (es_grep_check_pattern(fmt_text(pattern), chosen.ignores_case, &err) < 0)
-        cmd_usage_error("--%s '%s': %s; for plain text, leave out -E", option, pattern, err.text);
-}
-
-/* These forms are valid in jq too, but there they stand for plain text. */
-static void hint_at_syntax_of_grep(const char *pattern) {
-    bool has_word_edge = false, lacks_minimum = false;
-
-    for (const char *at = pattern; at[0] && at[1]; at += *at == '\\' ? 2 : 1) {
-        has_word_edge |= at[0] == '\\' && (at[1] == '<' || at[1] == '>');
-        lacks_minimum |= at[0] == '{' && at[1] == ',' && fmt_is_digit(at[2]);
-    }
-    if (has_word_edge)
-        es_hint("unlike in grep, \\< and \\> match the signs < and >; for the edge of a word, write \\b");
-    if (lacks_minimum)
-        es_hint("unlike in grep, {,N} is plain text; for at most N repetitions, write {0,N}");
-}
-
-static void check_grep_patterns(const char *option) {
-    for (const struct cmd_given *g = chosen.greps_for_patterns ? cmd_first(option) : NULL; g; g = cmd_next(g)) {
-        check_grep_pattern(option, g->value);
-        hint_at_syntax_of_grep(g->value);
-    }
-}
-
 void cmd_select(struct esdb_query *q, char *const *names, int count) {
     struct esdb_error err = {0};
 
@@ -233,8 +206,7 @@ void cmd_select(struct esdb_query *q, char *const *names, int count) {
     }
     check_options();
     cmd_check_argument(NULL, es_selection_finish(&chosen, q, &err), &err);
-    check_grep_patterns("grep");
-    check_grep_patterns("exclude");
+    cmd_check_grep_patterns();
     for (int i = 0; i < count && q->flags & ESDB_REGEX; i++)
         check_expression(names[i]);
     check_end("until");

@@ -230,6 +230,8 @@ esdb-tail: try 'esdb-tail --help'"
     run_split esdb-tail
     assert_message 2 "esdb-tail: no streams given; name them or use --all
 esdb-tail: try 'esdb-tail --help'"
+    run -2 esdb-tail --name mailer --upcast --once
+    assert_output --partial 'leave out the filters and --upcast to use the recorded ones'
 }
 
 @test "--cursor-file: is synced before it is renamed, and a FIFO in its place is refused" {

@@ -202,15 +202,26 @@ with Store('$ESDB_STORE', no_warn='removed-events') as accepting, Store('$ESDB_S
     esdb-read unsorted zoned --log-time .data
 }
 
+@test "everybody is warned of a pattern that would miss what grep finds in the log" {
+    requests
+    heard_by everybody 'write \b' esdb-read web -E --grep '\<took\>|5'
+    heard_by everybody 'write {0,N}' esdb-read web -E --exclude '50{,2}'
+    heard_by nobody esdb esdb-read web -E --grep '\\<|\{,2}|[{,]'
+    heard_by everybody "after 'ms\":'" esdb-read web -E --grep 'took 9|"ms": 50+'
+    heard_by everybody "after '\",'" esdb-tail web --until-end -E --grep '\d", "day"'
+    heard_by nobody esdb esdb-read web -E --grep '"ms": ?500' --grep '"ms": *5' --grep '"other": 1|took'
+
+    echo '{"ms": 7}' | esdb-append -q --lines -t Line text
+    echo '{"body":"{\"ms\": 7}"}' | esdb-append -q --json -t Line nested
+    heard_by nobody esdb esdb-read text nested -E --grep 'ms\\?": [0-9]'
+}
+
 @test "only a person is told what else may have been meant" {
     requests
     heard_by person 'repeat the option' esdb-read web --type error,absent
     heard_by person 'did you mean error?' esdb-read web --type eror
     heard_by person 'plain text' esdb-tail web --until-end --grep 'a|b'
     heard_by nobody esdb esdb-read web -E --grep 'x|z'
-    heard_by person 'write \b' esdb-read web -E --grep '\<took\>|5'
-    heard_by person 'write {0,N}' esdb-read web -E --grep '50{,2}'
-    heard_by nobody esdb esdb-read web -E --grep '\\<|\{,2}|[{,]'
     heard_by person '--versions 1..' esdb-read web --from 1
     heard_by nobody esdb esdb-read web --from pos:1
     heard_by person --count-by esdb-read web --distinct .data.ms
