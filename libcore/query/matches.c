@@ -196,7 +196,8 @@ static bool next_sealed(struct es_matches *m, struct fmt_event *out) {
 }
 
 /* ---- the live index: it has no names, but each entry links to the previous one of its stream. So one event of a stream is read,
- * and if that stream is not wanted, the links exclude its other events ---- */
+ * and if that stream is not wanted, the links exclude its other events. All events of "$meta:" streams are read. Otherwise a damaged
+ * one would be reported only if the walk took over, which depends on how many zones are skipped ---- */
 
 #define ENTRIES_MIN ES_SIZE(128u, ES_TINY_PATTERN_STEPS, 1u)
 #define ENTRIES_MAX 2048u
@@ -270,7 +271,7 @@ static bool next_live(struct es_matches *m, struct fmt_event *out) {
             if (--m->events_left < 0 || !count_unit(m, place) ||
                 es_view_read_at(&m->view, place, &m->window, out, NULL) != 0 || !count_length(m, out))
                 return false;
-            if (wants(m, out->stream_id))
+            if (fmt_is_meta(out->stream_id) || wants(m, out->stream_id))
                 return true;
         }
         pass_unwanted(m, ordinal, previous);
