@@ -192,6 +192,14 @@ class View:
                 (out.discard if deleted > newest.get(name, -1) or e.type == "$stream-closed" else out.add)(name)
         return out
 
+    def truncated(self, end):
+        """{stream: the versions that a truncation has taken then, apart from the deleted ones}"""
+        out = {}
+        for e in self.events:
+            if e.position < end and e.stream.startswith("$meta:") and e.type in esdb_visible.TYPES:
+                out[e.stream[6:]] = range(*(int(e.all["data"][name].written) for name in ("deleted_before", "truncated_before")))
+        return {stream: versions for stream, versions in out.items() if versions and stream not in self.closed}
+
     def select(self, expression):
         """What jq says of every event: {position: true, or "failed"}; what is not there is false."""
         if expression not in self.selected:
@@ -578,6 +586,18 @@ class Query:
                 lines.append(e.line)
         return lines[::-1] if self.tail and from_end else lines, may, must
 
+    def needs_truncated(self):
+        """Returns whether the read may, and whether it must, be refused because its range reaches truncated events."""
+        if not self.versions and self.since is None and not any(a.startswith("--from") for a in self.args):
+            return False, False
+        end = self.as_of if self.as_of is not None else float("inf")
+        first, last = self.versions or (0, float("inf"))
+        taken = {stream: versions for stream, versions in self.view.truncated(end).items()
+                 if self.has_stream(stream) and first < versions.stop and last >= versions.start}
+        may_end_early = self.limit is not None or self.answer == "any" or self.ids
+        return bool(taken), not may_end_early and any(
+            e.version in taken.get(e.stream, ()) and self.in_range(e) and self.verdict(e) is True for e in self.view.events)
+
     def statuses(self, lines, may, must):
         """The exit statuses that are right."""
         missing = not self.regex and self.answer != "any" and any(
@@ -613,6 +633,13 @@ def ask(rng, view, store, seen):
     command = ["esdb-tail", "-S", store] if query.tail else ["esdb-read", "-S", store, "--explain=json"]
     command += query.args
     done = subprocess.run(command, capture_output=True, check=False, timeout=60)
+    may_be_refused, must_be_refused = query.needs_truncated()
+    if may_be_refused and done.returncode == 9 and not done.stdout and b"[removed-events]" in done.stderr:
+        seen["refusals for truncated events"] += 1
+        command[1:1] = ["--no-warn", "removed-events"]
+        done = subprocess.run(command, capture_output=True, check=False, timeout=60)
+    elif must_be_refused:
+        raise AssertionError("status %d, although truncated events match: %s" % (done.returncode, quoted(command)))
     want = "%d\n" % len(lines) if query.answer == "count" else "" if query.answer == "any" else "".join(lines)
     got = done.stdout.decode()
     if got != want or done.returncode not in query.statuses(lines, may, must):
