@@ -12,8 +12,8 @@ int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err);
 
 /* Whatever says that a store, or anything that follows it, is up to date asks this first. 0: the store is a standalone one, or a
  * majority has confirmed that this node has everything that was committed before the call. ESDB_EUNAVAILABLE: the node is stopped,
- * cut off, removed or behind. ESDB_EDENIED: this user may not ask the daemon, so nothing is known. The text names the store and the
- * reason. It writes nothing, and waits about a second at most. */
+ * cut off, removed or behind. ESDB_EDENIED: this user may not ask the daemon, and the node does not show that it is out of touch. The
+ * text names the store and the reason. It writes nothing, and waits about a second at most. */
 int es_own_node_up_to_date(esdb *db, struct esdb_error *err);
 
 /* The same, but waits a few seconds, which outlasts an election. */

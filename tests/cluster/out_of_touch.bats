@@ -273,6 +273,22 @@ END
     for reader in "${readers[@]}"; do wait_for 60 is_refused $reader esdb-read -S a account; done
 }
 
+@test "a monitor that may only read does not call a subscription healthy on a node that is out of touch" {
+    needs_root
+    cluster_start a
+    pay 1
+    esdb-sub create -S a mailer account
+    open_to_others
+    ESDB_TIMEOUT=60s as_nobody esdb-read -S a account
+    wait_for 60 as_nobody esdb-sub check -S a --max 10 --nagios
+    kill -STOP "${node_pid[a]}"
+    wait_for 60 is_refused as_nobody esdb-read -S a account
+    run -6 as_nobody esdb-sub check -S a --max 10
+    run -3 as_nobody esdb-sub check -S a --max 10 --nagios
+    assert_output --partial UNKNOWN
+    kill -CONT "${node_pid[a]}"
+}
+
 @test "beside a daemon of 1.5, reads answer before an upgrade and after a downgrade" {
     needs_release 1.5.0 esdb-raftd
     PATH=$OLD:$PATH cluster_configure a
