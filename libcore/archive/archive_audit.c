@@ -104,9 +104,12 @@ static int add_former_place(struct auditor *x, const char *directory, struct esd
     char *now = es_archive_canonical(directory);
     const bool is_known = find_place(x->out, directory) || (now && find_place(x->out, now));
     free(now);
-    if (is_known || es_archive_check_directory(x->db, directory, NULL) < 0)
+    if (is_known)
         return 0;
-    const int rc = add_place(x->out, strdup(directory), ES_PLACE_CHECKED, err);
+    const int checked = es_archive_check_directory(x->db, directory, NULL);
+    if (checked < 0 && checked != ESDB_ENOTFOUND)
+        return 0;
+    const int rc = add_place(x->out, strdup(directory), checked == 0 ? ES_PLACE_CHECKED : ES_PLACE_NOT_CHECKED, err);
     if (rc == 0)
         x->out->places[x->out->place_count - 1].is_former = true;
     return rc;
@@ -391,7 +394,9 @@ static int report_gap(void *context, const struct es_archive_gap *gap, struct es
         return add_finding(x, ES_AUDIT_ON_OTHER_NODE, e->key, 0, &why, err);
     }
     if (unseen) {
-        if (find_place(x->out, unseen)->state != ES_PLACE_CHECKED)
+        struct es_audit_place *place = find_place(x->out, unseen);
+        place->may_have_unseen = true;
+        if (place->state != ES_PLACE_CHECKED)
             doubt_verified_place(x, gap, unseen);
         es_fail(&why, ESDB_EINCOMPLETE, "%s: was not seen, and may be in %s", e->key, unseen);
         return add_finding(x, ES_AUDIT_UNSEEN, e->key, 0, &why, err);

@@ -45,6 +45,7 @@ struct es_audit_place {
     enum es_audit_place_state state;
     bool is_verified;      /* it is request->verified */
     bool is_former;        /* ES_LOCATION_FORMER: if it cannot be read or is not mounted, it counts as not checked */
+    bool may_have_unseen;  /* versions that were found nowhere else */
     uint64_t bytes;        /* of the present archives; 0 for a command, and with ES_AUDIT_KEYS */
     size_t present;        /* archives in which no fault was found */
     size_t unreadable;     /* the others */

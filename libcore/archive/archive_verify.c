@@ -4,6 +4,8 @@
 
 #include "libcore/archive/archive.h"
 #include "libcore/archive/archive_audit.h"
+#include "libcore/base/shell_word.h"
+#include "libcore/base/warning.h"
 #include "libcore/os/calls.h"
 
 struct report {
@@ -39,6 +41,16 @@ static void tell_places(struct report *r, bool needs_no_other_place, const struc
     }
 }
 
+/* A directory that is away looks like one that was lost, and a read of its events fails in either case. */
+static void doubt_former_directories(const struct es_archive_audit *audit) {
+    for (const struct es_audit_place *p = audit->places; p < audit->places + audit->place_count; p++)
+        if (p->is_former && p->state == ES_PLACE_NOT_CHECKED && p->may_have_unseen)
+            es_failure(ES_WARN_MISSING_ARCHIVES,
+                       "archived events are missing unless they are in %s, which cannot be read. Mount it or, if it is "
+                       "lost, run esdb-archive delete --lost --archive=%s",
+                       p->where, ES_SHELL_WORD(p->where));
+}
+
 static void tell_findings(struct report *r, const struct es_archive_audit *audit, bool expects_all) {
     for (size_t i = 0; i < audit->finding_count; i++) {
         const struct es_audit_finding *f = &audit->findings[i];
@@ -72,6 +84,8 @@ int es_archives_verify(esdb *db, const struct es_audit_request *request, bool ex
     tell_findings(&report, &audit, expects_all);
     const bool is_complete_backup = db->settings.backup && rc == 0 && audit.finding_count == 0;
     tell_places(&report, is_complete_backup, request, &audit);
+    if (!db->settings.backup && (!request->verified || request->verified->set))
+        doubt_former_directories(&audit);
     if (es_is_shortage(rc))
         es_fail(&report.failure, rc, "%s: the archives were not checked", db->path);
     else if (rc < 0 && (!has_other_faults || has_own_folder(db)))

@@ -56,8 +56,32 @@ expire() { esdb-archive delete -q --before tomorrow "$@"; }
     done
     run -9 expire --strict a
     rmdir old
-    run -0 esdb-archive verify
+    run -9 esdb-archive verify
     assert_output --partial 'not checked'
+}
+
+@test "a verification fails while a former directory that has needed archives is away" {
+    night
+    esdb-stream set --archive=new a
+    night
+    mv old away
+    for check in 'esdb-archive verify' esdb-verify; do
+        run -9 eval "$check -q"
+        assert_output --partial '[missing-archives]'
+        run -0 eval "$check -q --no-warn missing-archives"
+    done
+    esdb-archive verify --archive=new
+    run -9 esdb-verify -q
+    eval "$(sed -n 's/.*if it is lost, run \(.*\) \[missing-archives\]/\1/p' <<<"$output")"
+    assert_silent esdb-verify -q
+}
+
+@test "a verification passes without a former directory whose archives have expired" {
+    night
+    esdb-stream set --archive=new a
+    expire --archive old a
+    rm -r old
+    esdb-verify -q
 }
 
 @test "an expiry is silent about archives that a former directory keeps" {
@@ -209,7 +233,7 @@ assert_only_earlier_archive_waits() {
     run -6 expire a
     assert_exists store/archive/a/0-3.archive
     esdb-stream set --archive=new a
-    run -0 esdb-archive verify
+    run -9 esdb-archive verify
     assert_output --partial 'not checked'
 }
 

@@ -263,7 +263,8 @@ alone_and_in_pairs() {
     assert_output 3
     run -9 esdb-read --with-archive a
     assert_output --partial "not searched: $PWD/former: no such"
-    run -0 esdb-verify -q
+    run -9 esdb-verify -q
+    run -0 esdb-verify -q --no-warn missing-archives
     mkdir former # on the same file system, so it is no empty mount point
     run -5 esdb-verify -q
     run -9 esdb-read --with-archive=policy a
