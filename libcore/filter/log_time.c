@@ -34,7 +34,7 @@
 #define TIMES_IN_TRACE_MAX 4u         /* a trace may repeat a date for each cause; more lines are a log of their own */
 
 #define UNTIMED_EXAMINED 1000u /* events without a time that are read again in each order of a date */
-#define SEARCHED_SLOTS 128u    /* of streams, in whose first such events a time is sought at other paths */
+#define SEARCHED_SLOTS 128u    /* of streams and of types, in whose first such events a time is sought at other paths */
 
 #define NEEDS_ORDER "--log-time needs the order of day, month and year to read these dates; give it %s"
 #define ORDERS 3u
@@ -83,8 +83,9 @@ struct es_log_time {
     unsigned untimed_examined;
     const struct source *lacks_order; /* the first whose date an order would have made readable; NULL: none */
     unsigned dates_in_order[ORDERS];  /* how many of its dates each order can read */
-    uint8_t searched[SEARCHED_SLOTS]; /* how many events, by the hash of the stream */
-    struct es_own_time unread_time;   /* of the first event that no path suits; its path is empty if there is none */
+    /* How many events, by the hash of their stream and of their type. Very many streams use up all slots of the first. */
+    uint8_t searched_streams[SEARCHED_SLOTS], searched_types[SEARCHED_SLOTS];
+    struct es_own_time unread_time; /* of the first event that no path suits; its path is empty if there is none */
     uint64_t unread_position;
     bool has_warned[DOUBTS];
 };
@@ -432,7 +433,9 @@ static bool is_meant(const struct es_log_time *t, const struct esdb_event *e, co
 }
 
 static void seek_unread_time(struct es_log_time *t, const struct esdb_event *e) {
-    uint8_t *searched = &t->searched[fmt_checksum(e->stream_id.at, e->stream_id.len) % SEARCHED_SLOTS];
+    uint8_t *searched = &t->searched_streams[fmt_checksum(e->stream_id.at, e->stream_id.len) % SEARCHED_SLOTS];
+    if (*searched > ES_BANNER_LINES_MAX)
+        searched = &t->searched_types[fmt_checksum(e->event_type.at, e->event_type.len) % SEARCHED_SLOTS];
     if (es_log_time_lacks_path(t) || *searched > ES_BANNER_LINES_MAX || has_any_path(t, e))
         return;
     ++*searched;

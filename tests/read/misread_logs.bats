@@ -127,6 +127,14 @@ answers() {
     assert_output ''
 }
 
+@test "a timeline fails for a log that it leaves out after very many short streams" {
+    seq 20000 | sed 's/.*/{"stream_id":"order-&","event_type":"Placed","data":{"n":&}}/' | esdb-append -q
+    lines log-text '2024-03-05 10:00:00 a'
+    esdb-read --all --log-time .data
+    echo '{"ts":1709632801,"msg":"c"}' | esdb-append -q --json -t Line log-json
+    fails unreadable-times esdb-read --all --log-time .data
+}
+
 @test "a timeline fails if its path suits only the text logs or only the JSON logs, and the advice works" {
     local now
     now=$(date +%FT%T)
