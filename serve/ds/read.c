@@ -78,8 +78,10 @@ static bool refuse(struct http_request *r, int rc, const struct esdb_error *err)
         return sv_problem(r, 409, esdb_exit_status(rc),
                           "%s: the offset is of another stream, or another history of this one", r->names[0]);
     if (rc == ESDB_EINCOMPLETE)
-        return sv_problem(r, 410, esdb_exit_status(rc),
-                          "%s: was truncated or deleted after this offset; -1 reads what is left", r->names[0]);
+        return sv_problem(
+            r, 410, esdb_exit_status(rc),
+            "%s: was truncated, deleted or archived after this offset; offset=-1&no-archive reads what is left",
+            r->names[0]);
     return sv_fail(r, rc, err);
 }
 

@@ -131,6 +131,7 @@ destroy() {
     expect 200 GET '/streams/account?follow&until-end&from=start&no-archive'
     expect 409 GET /ds/account
     expect 200 GET '/ds/account?no-archive'
+    expect 200 GET '/ds/account?offset=-1&no-archive' # the advice for an offset before archived events
     expect 200 GET /ds/log
     mv cold away
     expect 409 GET /streams/account
