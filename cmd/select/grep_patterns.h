@@ -4,7 +4,7 @@
 
 #include "libcore/esdb.h"
 
-/* Exits if a pattern is invalid, and gives a failure if it has a form that means something else in grep(1). */
+/* Exits if a pattern is invalid, and gives a failure if it has a mistake (libcore/filter/mistakes.h). */
 void cmd_check_grep_patterns(void);
 
 /* Gives a failure if a pattern needs a space between tokens of JSON, and the query's streams have that JSON, which is stored

@@ -7,6 +7,7 @@
 #include "libcore/base/field_names.h"
 #include "libcore/base/warning.h"
 #include "libcore/filter/native/json_value.h"
+#include "libcore/filter/native/search.h"
 #include "libcore/filter/syntax/jq_arguments.h"
 #include "libcore/filter/syntax/lexer.h"
 
@@ -197,6 +198,42 @@ static int warn_of_path_as_key(struct esdb_text key) {
     return 0;
 }
 
+/* ---- forms of grep in a pattern of -E, which are plain text in jq ---- */
+
+bool es_warn_of_mistakes_in_pattern(struct esdb_text pattern) {
+    bool has_word_edge = false, lacks_minimum = false, has_failed = false;
+
+    for (size_t i = 0; i + 1 < pattern.len; i += pattern.at[i] == '\\' ? 2 : 1) {
+        const char *at = pattern.at + i;
+
+        has_word_edge |= at[0] == '\\' && (at[1] == '<' || at[1] == '>');
+        lacks_minimum |= at[0] == '{' && at[1] == ',' && i + 2 < pattern.len && fmt_is_digit(at[2]);
+    }
+    if (has_word_edge)
+        has_failed |= es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT,
+                                      "-E: unlike in grep, \\< and \\> are not the edges of a word; write \\b for an "
+                                      "edge, and < or > for the sign itself") != 0;
+    if (lacks_minimum)
+        has_failed |=
+            es_failure_once(ES_WARN_DOUBTFUL_ARGUMENT,
+                            "-E: unlike in grep, {,N} is plain text; for at most N repetitions, write {0,N}") != 0;
+    return has_failed;
+}
+
+static bool warn_of_searches(struct esdb_text condition) {
+    struct es_pool memory = {0};
+    struct es_search *search;
+    struct esdb_text rest;
+    bool has_failed = false;
+
+    if (es_search_split(condition, &memory, &search, &rest) == 0)
+        for (; search; search = search->next)
+            for (const struct es_search_pattern *p = search->patterns; p; p = p->next)
+                has_failed |= es_warn_of_mistakes_in_pattern(p->text);
+    es_pool_release(&memory);
+    return has_failed;
+}
+
 /* ---- all of them ---- */
 
 struct es_mistakes es_find_mistakes(const struct es_syntax *condition) {
@@ -233,6 +270,7 @@ static bool warn_of_condition(struct esdb_text condition, describer *describe) {
 static int warn_of_mistakes(const struct esdb_query *q, describer *describe) {
     bool has_failed = q->select.at && warn_of_condition(q->select, describe);
 
+    has_failed |= warn_of_searches(q->select);
     for (size_t i = 0; i < q->where_count; i++)
         has_failed |= warn_of_path_as_key(q->where[i].key) != 0;
     return has_failed ? ESDB_EINCOMPLETE : 0;

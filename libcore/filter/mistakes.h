@@ -26,6 +26,9 @@ int es_warn_of_mistakes_before_fold(const struct esdb_query *q);
 /* Gives a failure if a reducer takes a member from $event that no event has. */
 void es_warn_of_mistakes_in_reducer(struct esdb_text program);
 
+/* Gives a failure for the forms of grep(1) that mean something else in a pattern of -E, and returns whether it has. */
+bool es_warn_of_mistakes_in_pattern(struct esdb_text pattern);
+
 /* For whoever is about to record the query, or to act on its events. ESDB_EINCOMPLETE: it has a mistake, or the audience has
  * failed for another reason. */
 int es_refuse_mistakes(const struct esdb_query *q, struct esdb_error *err);

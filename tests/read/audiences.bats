@@ -205,15 +205,29 @@ with Store('$ESDB_STORE', no_warn='removed-events') as accepting, Store('$ESDB_S
 @test "everybody is warned of a pattern that would miss what grep finds in the log" {
     requests
     heard_by everybody 'write \b' esdb-read web -E --grep '\<took\>|5'
+    run -9 --separate-stderr esdb-read web -E --grep '\<took\>|5'
+    assert_output ''
     heard_by everybody 'write {0,N}' esdb-read web -E --exclude '50{,2}'
     heard_by nobody esdb esdb-read web -E --grep '\\<|\{,2}|[{,]'
     heard_by everybody "after 'ms\":'" esdb-read web -E --grep 'took 9|"ms": 50+'
     heard_by everybody "after '\",'" esdb-tail web --until-end -E --grep '\d", "day"'
+    heard_by everybody "after 'ms\":'" esdb-read web -E --grep '"ms":\s+5'
+    heard_by everybody "after '\":'" esdb-read web -E -i --grep '"MS": 5'
+    heard_by nobody esdb esdb-read web -E --grep '"ms": 5|"ms":5' --grep '"ms":\s*5'
     heard_by nobody esdb esdb-read web -E --grep '"ms": ?500' --grep '"ms": *5' --grep '"other": 1|took'
 
     echo '{"ms": 7}' | esdb-append -q --lines -t Line text
     echo '{"body":"{\"ms\": 7}"}' | esdb-append -q --json -t Line nested
     heard_by nobody esdb esdb-read text nested -E --grep 'ms\\?": [0-9]'
+}
+
+@test "a subscription that was recorded with a word edge of grep stops, and keeps its checkpoint" {
+    requests
+    esdb-sub create edges web -E --grep '\<took' --no-warn doubtful-argument
+    run -9 esdb-tail --name edges --once
+    assert_output --partial 'write \b'
+    run -0 esdb-tail --name edges --once --change web -E --grep '\btook' --fields position
+    assert_equal "${#lines[@]}" 2
 }
 
 @test "only a person is told what else may have been meant" {
