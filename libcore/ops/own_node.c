@@ -19,10 +19,11 @@ int es_own_node_check(esdb *db, bool has_others, struct esdb_error *err) {
 }
 
 int es_own_node_up_to_date(esdb *db, struct esdb_error *err) {
-    const int rc = es_check_up_to_date(db, ES_NODE_REPORT_MS, err);
+    struct esdb_error why = {0};
+    const int rc = es_check_up_to_date(db, ES_NODE_REPORT_MS, &why);
     if (rc == ESDB_EDENIED && !es_is_in_touch(db)) /* whoever may not ask the daemon can still read its stamp */
         return es_fail(err, ESDB_EUNAVAILABLE, "%s: " ES_OUT_OF_TOUCH, db->path);
-    return rc;
+    return es_pass_on(err, rc, &why);
 }
 
 int es_own_node_catch_up(esdb *db, struct esdb_error *err) {

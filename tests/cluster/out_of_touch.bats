@@ -284,6 +284,7 @@ END
     kill -STOP "${node_pid[a]}"
     wait_for 60 is_refused as_nobody esdb-read -S a account
     run -6 as_nobody esdb-sub check -S a --max 10
+    assert_output --partial 'out of touch'
     run -3 as_nobody esdb-sub check -S a --max 10 --nagios
     assert_output --partial UNKNOWN
     kill -CONT "${node_pid[a]}"
