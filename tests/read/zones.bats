@@ -159,6 +159,17 @@ verifies() {
     run -5 esdb-read web --grep "$(id_of 7654)"
 }
 
+@test "a pattern reports a damaged deletion in the active segment, even if the index lets it pass over that stream" {
+    new_store
+    requests 0 4000 | esdb-append -q --batch 100
+    esdb-stream truncate web --before 3
+    esdb-stream truncate web --before 4
+    esdb-append -q -t T -d n=1 api-1
+    assert_equal "$(esdb-read 'api-*' --explain=json 2>&1 >/dev/null | jq '.events_read < 100')" true
+    edit store/log/0000000000000001.log 'b[b.rindex(b"deleted_before")] ^= 1'
+    run -5 esdb-read 'api-*'
+}
+
 @test "esdb-verify and proofs find zones that hide events" {
     fill
     esdb-proof start
