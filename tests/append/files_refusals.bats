@@ -153,7 +153,11 @@ edit_old_file() {
     echo five >>"it's/app.log"
     wait_for 30 has one secret three four five
     output=$(<err)
+    # The command commits twice, and would lose against a follower that wrote in between. The append waits until that has unlocked.
+    esdb-append -q -t Other --no-data other
+    freeze "$job"
     run_advice --mark-read
+    kill -CONT "$job"
     echo late >>"it's/app.log-20240305"
     wait_for 30 has one secret three four five late
     assert_equal "$(grep -c 'is refused' err)" 1
