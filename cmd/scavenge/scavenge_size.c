@@ -11,6 +11,11 @@
 
 #define ROUNDS_MAX 32 /* each gains most of what is missing, so only appends can outlast them */
 
+/* Truncations, by this run or by another node, make the new active segment reserve space, which sealing it frees again. If the
+ * reserve keeps coming back, it is due to steady appends, and those must not keep a run from ever removing events. */
+#define SEALS_MAX 3
+#define IDLE_ROUNDS_MAX (SEALS_MAX + 2)
+
 #define OVER_LIMIT "the store takes %" PRIu64 " bytes, more than its size limit of %" PRIu64
 
 static void show_obstacle(const struct es_size_obstacle *o, uint64_t size) {
@@ -67,21 +72,21 @@ static bool may_continue(const struct cmd_compactions *c) {
     return c->rc == 0 || c->rc == ESDB_EINCOMPLETE || es_is_full(c->rc);
 }
 
-static enum es_size_step step_of(unsigned round, const struct cmd_compactions *c) {
+static enum es_size_step step_of(unsigned seals, const struct cmd_compactions *c) {
     if (es_is_full(c->rc))
         return ES_SIZE_STEP_ON_FULL_DISK;
-    return round == 0 ? ES_SIZE_FIRST_STEP : ES_SIZE_LATER_STEP;
+    return seals < SEALS_MAX ? ES_SIZE_STEP : ES_SIZE_STEP_AMID_APPENDS;
 }
 
 /* Returns an exit status. Sets *outcome, and *removes if the plan removes events. */
-static int run_round(esdb *db, const struct cmd_scavenge_request *q, unsigned round, struct cmd_compactions *c,
+static int run_round(esdb *db, const struct cmd_scavenge_request *q, enum es_size_step step, struct cmd_compactions *c,
                      struct es_size_outcome *outcome, bool *removes) {
     struct esdb_error err = {0};
     esdb_plan *p;
     size_t count;
     bool has_failed = false;
     int status = 0;
-    const int rc = es_size_plan_step(db, &q->r, step_of(round, c), &p, outcome, &err);
+    const int rc = es_size_plan_step(db, &q->r, step, &p, outcome, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
     const struct esdb_cut *cuts = esdb_plan_cuts(p, &count);
@@ -101,10 +106,11 @@ static int run_round(esdb *db, const struct cmd_scavenge_request *q, unsigned ro
 
 int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c) {
     unsigned idle_rounds = 0; /* they only close a segment, or reclaim what another node has truncated */
-    for (unsigned round = 0; round < ROUNDS_MAX && idle_rounds < 3 && may_continue(c); round++) {
+    unsigned seals = 0;
+    for (unsigned round = 0; round < ROUNDS_MAX && idle_rounds < IDLE_ROUNDS_MAX && may_continue(c); round++) {
         struct es_size_outcome outcome = {0};
         bool removes = false;
-        int status = run_round(db, q, round, c, &outcome, &removes);
+        int status = run_round(db, q, step_of(seals, c), c, &outcome, &removes);
         const bool is_last = !outcome.is_reachable;
         if (is_last && (status == 0 || status == ES_EXIT_INCOMPLETE)) {
             const int missed = cmd_show_size_obstacles(db, &outcome);
@@ -114,6 +120,7 @@ int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cm
         if (is_last || (status != 0 && status != ES_EXIT_INCOMPLETE))
             return status;
         idle_rounds = removes ? 0 : idle_rounds + 1;
+        seals += outcome.seals;
     }
     if (c->rc != 0 && c->rc != ESDB_EINCOMPLETE)
         return check_size(db, ", because the log could not be compacted");

@@ -33,10 +33,9 @@ struct sizing {
     esdb *db;
     const struct esdb_retention *r;
     enum mode mode;
-    bool may_seal_first; /* only once in a run, or steady appends could keep it from ever removing events */
+    bool may_seal_first;
     esdb_plan *plan;
     struct es_size_outcome *out;
-    bool *must_roll;
     uint64_t size;
     const struct esdb_size_limit *limit;
     int64_t need;          /* bytes to be gained */
@@ -254,7 +253,7 @@ static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, str
     if (rc < 0)
         return rc;
     s->out->is_reachable = true;
-    *s->must_roll = rolls;
+    s->out->seals = rolls;
     if (s->mode == AT_ONCE)
         return 0;
     if (rolls && !is_full) { /* what that gains is measured before any event goes */
@@ -356,14 +355,7 @@ static int plan_store(struct sizing *s, struct esdb_error *err) {
 
 int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
                          struct esdb_error *err) {
-    bool must_roll = false; /* left to the run that compacts */
-    struct sizing s = {.db = db,
-                       .r = r,
-                       .mode = AT_ONCE,
-                       .may_seal_first = true,
-                       .plan = plan,
-                       .out = outcome,
-                       .must_roll = &must_roll};
+    struct sizing s = {.db = db, .r = r, .mode = AT_ONCE, .may_seal_first = true, .plan = plan, .out = outcome};
     *outcome = (struct es_size_outcome){0};
     return plan_store(&s, err);
 }
@@ -384,15 +376,13 @@ int es_size_close_segment(esdb *db, struct esdb_error *err) {
 
 int es_size_plan_step(esdb *db, const struct esdb_retention *r, enum es_size_step step, esdb_plan **out,
                       struct es_size_outcome *outcome, struct esdb_error *err) {
-    bool must_roll = false;
     esdb_plan *plan = es_plan_new(db);
     struct sizing s = {.db = db,
                        .r = r,
                        .mode = step == ES_SIZE_STEP_ON_FULL_DISK ? ON_FULL_DISK : IN_STEPS,
-                       .may_seal_first = step == ES_SIZE_FIRST_STEP,
+                       .may_seal_first = step == ES_SIZE_STEP,
                        .plan = plan,
-                       .out = outcome,
-                       .must_roll = &must_roll};
+                       .out = outcome};
     *outcome = (struct es_size_outcome){0};
     if (!plan)
         return es_fail(err, -ENOMEM, "%s", db->path);
@@ -400,7 +390,7 @@ int es_size_plan_step(esdb *db, const struct esdb_retention *r, enum es_size_ste
     plan->r.streams = NULL;
     plan->r.stream_count = 0;
     int rc = plan_store(&s, err);
-    if (rc == 0 && must_roll)
+    if (rc == 0 && outcome->seals)
         rc = es_size_close_segment(db, err);
     if (rc < 0) {
         esdb_plan_close(plan);

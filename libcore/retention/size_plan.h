@@ -1,6 +1,7 @@
 /* size_plan.h: decides which events the size limits remove.
  *
- * No event goes for space that sealing the active segment would free, unless that is a negligible part of the limit.
+ * No event goes for space that sealing the active segment would free, unless that is a negligible part of the limit, or
+ * appends take it again at once.
  *
  * The oldest events go first, so the decision is a position before which all matching streams are cut. A store that exceeds a
  * limit exceeds all smaller ones too, so the streams of those take part. The smallest limit that can be reached decides. What
@@ -30,6 +31,7 @@ struct es_size_obstacle {
 struct es_size_outcome {
     bool
         is_reachable; /* a limit is exceeded, and compacting after this plan brings the store to it, or a step closer */
+    bool seals;       /* the plan counts on closing the active segment */
     struct es_buffer obstacles; /* struct es_size_obstacle, for smaller limits; the caller releases it */
 };
 
@@ -41,9 +43,9 @@ int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *pl
                          struct esdb_error *err);
 
 enum es_size_step {
-    ES_SIZE_FIRST_STEP,
-    ES_SIZE_LATER_STEP,
-    ES_SIZE_STEP_ON_FULL_DISK /* the compaction before it lacked space */
+    ES_SIZE_STEP,
+    ES_SIZE_STEP_AMID_APPENDS, /* closes the active segment only if the others are not enough */
+    ES_SIZE_STEP_ON_FULL_DISK  /* the compaction before it lacked space */
 };
 
 /* Plans the next step for a log that was just compacted, and closes the active segment if that is needed. The caller applies

@@ -379,6 +379,19 @@ fits() {
     assert [ "$(size)" -le "$limit" ]
 }
 
+@test "no event goes for the reserve that the run's own truncations make" {
+    for streams in 300 600 1100; do
+        new_store "of-$streams" --durability none
+        log 6000 "$(seq -s ' ' -f 'logs-%g' "$streams")"
+        esdb-stream set --max-size 2M 'logs-*'
+        assert_empty_stdout esdb-scavenge -q
+        write_back
+        assert [ "$(size)" -le $((2 * 1024 * 1024)) ]
+        # An event takes about 1 KiB, and so does at most what a truncation leaves of a stream.
+        assert [ "$(count 'logs-*')" -gt $((1800 - streams)) ]
+    done
+}
+
 @test "what proofs keep of removed events takes nothing from the limit" {
     needs_built esdb-proof
     new_store proven --segment-size 256K
