@@ -11,10 +11,11 @@
 
 #define ROUNDS_MAX 32 /* each gains most of what is missing, so only appends can outlast them */
 
-/* Truncations, by this run or by another node, make the new active segment reserve space, which sealing it frees again. If the
- * reserve keeps coming back, it is due to steady appends, and those must not keep a run from ever removing events. */
-#define SEALS_MAX 3
-#define IDLE_ROUNDS_MAX (SEALS_MAX + 2)
+/* An idle round removes no events: it only closes a segment, or reclaims what another scavenge has truncated. A run may need several,
+ * because truncations make the new active segment reserve space. If that keeps coming back, it is due to steady appends, and those
+ * must not keep a run from ever removing events. */
+#define PATIENT_ROUNDS 4
+#define IDLE_ROUNDS_MAX (PATIENT_ROUNDS + 2) /* in a row */
 
 #define OVER_LIMIT "the store takes %" PRIu64 " bytes, more than its size limit of %" PRIu64
 
@@ -72,10 +73,10 @@ static bool may_continue(const struct cmd_compactions *c) {
     return c->rc == 0 || c->rc == ESDB_EINCOMPLETE || es_is_full(c->rc);
 }
 
-static enum es_size_step step_of(unsigned seals, const struct cmd_compactions *c) {
+static enum es_size_step step_of(unsigned idle_rounds, const struct cmd_compactions *c) {
     if (es_is_full(c->rc))
         return ES_SIZE_STEP_ON_FULL_DISK;
-    return seals < SEALS_MAX ? ES_SIZE_STEP : ES_SIZE_STEP_AMID_APPENDS;
+    return idle_rounds < PATIENT_ROUNDS ? ES_SIZE_STEP : ES_SIZE_STEP_AMID_APPENDS;
 }
 
 /* Returns an exit status. Sets *outcome, and *removes if the plan removes events. */
@@ -105,12 +106,11 @@ static int run_round(esdb *db, const struct cmd_scavenge_request *q, enum es_siz
 }
 
 int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cmd_compactions *c) {
-    unsigned idle_rounds = 0; /* they only close a segment, or reclaim what another node has truncated */
-    unsigned seals = 0;
-    for (unsigned round = 0; round < ROUNDS_MAX && idle_rounds < IDLE_ROUNDS_MAX && may_continue(c); round++) {
+    unsigned idle_rounds = 0, idle_in_a_row = 0;
+    for (unsigned round = 0; round < ROUNDS_MAX && idle_in_a_row < IDLE_ROUNDS_MAX && may_continue(c); round++) {
         struct es_size_outcome outcome = {0};
         bool removes = false;
-        int status = run_round(db, q, step_of(seals, c), c, &outcome, &removes);
+        int status = run_round(db, q, step_of(idle_rounds, c), c, &outcome, &removes);
         const bool is_last = !outcome.is_reachable;
         if (is_last && (status == 0 || status == ES_EXIT_INCOMPLETE)) {
             const int missed = cmd_show_size_obstacles(db, &outcome);
@@ -119,8 +119,8 @@ int cmd_shrink_to_size(esdb *db, const struct cmd_scavenge_request *q, struct cm
         es_buffer_release(&outcome.obstacles);
         if (is_last || (status != 0 && status != ES_EXIT_INCOMPLETE))
             return status;
-        idle_rounds = removes ? 0 : idle_rounds + 1;
-        seals += outcome.seals;
+        idle_rounds += !removes;
+        idle_in_a_row = removes ? 0 : idle_in_a_row + 1;
     }
     if (c->rc != 0 && c->rc != ESDB_EINCOMPLETE)
         return check_size(db, ", because the log could not be compacted");

@@ -269,16 +269,19 @@ static int scan_segment(struct scan *s, uint64_t name, struct esdb_error *err) {
     return rc;
 }
 
-static int find_spare(struct scan *s, struct esdb_error *err) {
+int es_size_raise_spare(esdb *db, int64_t *spare, struct esdb_error *err) {
+    struct es_horizon visible;
     struct es_segment *active;
     uint64_t index;
-    const int rc = es_segment_open(s->db, s->visible.segment, &active, err);
-    if (rc < 0)
+    int rc = es_horizon(db, &visible, err);
+    if (rc == 0)
+        rc = es_segment_open(db, visible.segment, &active, err);
+    if (rc != 0)
         return rc;
-    const uint64_t log = es_size_of_segment(s->db, active->name, &index);
-    const uint64_t events = s->visible.end_position - active->header.first_position;
-    const uint64_t when_sealed = s->visible.end_offset + events * INDEX_ENTRY_SIZE + NEW_SEGMENT_SIZE;
-    s->g->spare = (int64_t)(log + index) - (int64_t)when_sealed;
+    const uint64_t log = es_size_of_segment(db, active->name, &index);
+    const uint64_t events = visible.end_position - active->header.first_position;
+    const uint64_t when_sealed = visible.end_offset + events * INDEX_ENTRY_SIZE + NEW_SEGMENT_SIZE;
+    *spare = MAX(*spare, (int64_t)(log + index) - (int64_t)when_sealed);
     return 0;
 }
 
@@ -291,8 +294,6 @@ int es_size_gains_scan(esdb *db, struct es_size_gains *g, struct esdb_error *err
     int rc = es_buffer_add(&g->marks, &s.last, sizeof s.last);
     if (rc == 0)
         rc = es_horizon(db, &s.visible, err);
-    if (rc == 0)
-        rc = find_spare(&s, err);
     if (rc == 0)
         rc = es_tombstones_open(db, s.visible.end_position, &s.tombstones, err);
     if (rc == 0 && s.tombstones->damage.code != 0) /* hidden events would be taken for ones that stay */

@@ -36,9 +36,12 @@ struct es_size_gains {
     /* The result. */
     struct es_buffer marks; /* struct es_size_mark, ascending; the first is at position 0. The caller releases it */
     size_t sealed_marks;    /* the others are in the active segment, and are gained only once that is closed */
-    int64_t spare;          /* what closing it gains besides: it has room to grow, and a larger index */
     uint64_t others;        /* disk space of the events that stay in users' streams and links */
 };
+
+/* Raises *spare to what closing the active segment gains without any removal: it has room to grow, and a larger index. That is
+ * negative for a segment that is nearly empty. */
+int es_size_raise_spare(esdb *db, int64_t *spare, struct esdb_error *err);
 
 /* Reads the log from its start. ESDB_ECORRUPT: a segment is damaged. */
 int es_size_gains_scan(esdb *db, struct es_size_gains *g, struct esdb_error *err);

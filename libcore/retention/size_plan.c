@@ -33,10 +33,11 @@ struct sizing {
     esdb *db;
     const struct esdb_retention *r;
     enum mode mode;
-    bool may_seal_first;
+    bool is_patient; /* first takes the gains that cost no events */
     esdb_plan *plan;
     struct es_size_outcome *out;
     uint64_t size;
+    int64_t spare; /* the part of it that closing the active segment frees */
     const struct esdb_size_limit *limit;
     int64_t need;          /* bytes to be gained */
     esdb_plan *candidates; /* owned; all that the streams could lose */
@@ -165,7 +166,7 @@ static struct reach reach_of(const struct sizing *s, enum es_size_tier tier, boo
     r.marks = marks_of(s, &r.count);
     if (!rolls)
         r.count = s->gains.sealed_marks;
-    r.base = r.marks[r.count - 1].gain[ES_TIER_HIDDEN] + (rolls ? s->gains.spare : 0);
+    r.base = r.marks[r.count - 1].gain[ES_TIER_HIDDEN] + (rolls ? s->spare : 0);
     return r;
 }
 
@@ -193,6 +194,8 @@ static uint64_t position_for(const struct reach *r, int64_t gain, bool takes_who
 
 /* The error of an estimate grows with its size, so a long way is taken in steps. The slack never empties the streams. */
 static int64_t aim_of(const struct sizing *s, const struct reach *r, bool may_step) {
+    if (s->is_patient && r->base >= s->need) /* the slack is not worth further truncations */
+        return s->need;
     if (may_step && s->need > 2 * (int64_t)s->db->settings.user.segment_size)
         return s->need - s->need / 4;
     return s->need + MIN(slack_of(s), (best_gain(r) - s->need) / 2);
@@ -244,7 +247,7 @@ static int warn_of_holder(const struct sizing *s, const struct reach *r, struct 
 static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, struct es_buffer *list,
                         struct esdb_error *err) {
     const bool is_full = s->mode == ON_FULL_DISK;
-    const int64_t aim = rolls && s->gains.spare >= s->need ? s->need : aim_of(s, r, false);
+    const int64_t aim = rolls && s->spare >= s->need ? s->need : aim_of(s, r, false);
     bool is_partial = false;
     int rc = list_cuts(s, position_for(r, aim, is_full), false, list, &is_partial, err);
     if (rc < 0 || is_partial)
@@ -264,7 +267,7 @@ static int cut_to_limit(struct sizing *s, const struct reach *r, bool rolls, str
 }
 
 static bool is_worth_sealing(const struct sizing *s) {
-    return s->may_seal_first && s->gains.spare > (int64_t)MAX(MARGIN, s->limit->max_size / NEGLIGIBLE_SHARE);
+    return s->is_patient && s->spare > (int64_t)MAX(MARGIN, s->limit->max_size / NEGLIGIBLE_SHARE);
 }
 
 static int choose_cuts(struct sizing *s, struct es_buffer *list, struct esdb_error *err) {
@@ -318,10 +321,22 @@ static int by_size(const void *a, const void *b) {
     return fmt_text_compare(x->pattern, y->pattern);
 }
 
+/* Other processes may enlarge or close the active segment at any time, so its spare room is looked at before and after. One that they
+ * have closed already keeps its large live index until it is sealed, which they cannot do while the compaction lock is held here. */
+static int measure(struct sizing *s, struct esdb_error *err) {
+    s->spare = INT64_MIN;
+    int rc = es_size_raise_spare(s->db, &s->spare, err);
+    if (s->db->holds_compaction && s->mode != ON_FULL_DISK)
+        (void)esdb_seal(s->db, NULL); /* compaction reports what keeps an index from being written */
+    es_size_settle(s->db);
+    if (rc == 0)
+        rc = es_size_measure(s->db, &s->size, err);
+    return rc == 0 ? es_size_raise_spare(s->db, &s->spare, err) : rc;
+}
+
 static int plan_limits(struct sizing *s, struct esdb_size_limit *limits, size_t count, struct esdb_error *err) {
     struct esdb_text *patterns = calloc(count, sizeof *patterns);
-    es_size_settle(s->db);
-    int rc = patterns ? es_size_measure(s->db, &s->size, err) : -ENOMEM;
+    int rc = patterns ? measure(s, err) : -ENOMEM;
     qsort(limits, count, sizeof *limits, by_size);
     for (size_t i = 0; rc == 0 && i < count && size_to_keep(s->db, &limits[i]) < s->size && !s->out->is_reachable;
          i++) {
@@ -355,7 +370,7 @@ static int plan_store(struct sizing *s, struct esdb_error *err) {
 
 int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *plan, struct es_size_outcome *outcome,
                          struct esdb_error *err) {
-    struct sizing s = {.db = db, .r = r, .mode = AT_ONCE, .may_seal_first = true, .plan = plan, .out = outcome};
+    struct sizing s = {.db = db, .r = r, .mode = AT_ONCE, .is_patient = true, .plan = plan, .out = outcome};
     *outcome = (struct es_size_outcome){0};
     return plan_store(&s, err);
 }
@@ -380,7 +395,7 @@ int es_size_plan_step(esdb *db, const struct esdb_retention *r, enum es_size_ste
     struct sizing s = {.db = db,
                        .r = r,
                        .mode = step == ES_SIZE_STEP_ON_FULL_DISK ? ON_FULL_DISK : IN_STEPS,
-                       .may_seal_first = step == ES_SIZE_STEP,
+                       .is_patient = step == ES_SIZE_STEP,
                        .plan = plan,
                        .out = outcome};
     *outcome = (struct es_size_outcome){0};

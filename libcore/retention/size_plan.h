@@ -44,7 +44,7 @@ int es_size_plan_at_once(esdb *db, const struct esdb_retention *r, esdb_plan *pl
 
 enum es_size_step {
     ES_SIZE_STEP,
-    ES_SIZE_STEP_AMID_APPENDS, /* closes the active segment only if the others are not enough */
+    ES_SIZE_STEP_AMID_APPENDS, /* removes events although sealing, or compacting alone, might do */
     ES_SIZE_STEP_ON_FULL_DISK  /* the compaction before it lacked space */
 };
 

@@ -392,6 +392,23 @@ fits() {
     done
 }
 
+@test "two runs at once keep about as many events as one" {
+    new_store full --durability none
+    log 6000 "$(seq -s ' ' -f 'logs-%g' 800)"
+    esdb-stream set --max-size 4M 'logs-*'
+    cp -a full alone
+    esdb-scavenge -q -S alone
+    for delay in 0 0 0 0.02 0.05 0.1; do
+        rm -rf together && cp -a full together
+        esdb-scavenge -q -S together 3>&- &
+        first=$!
+        sleep "$delay"
+        esdb-scavenge -q -S together
+        wait "$first"
+        assert [ "$(count -S together 'logs-*')" -gt $(($(count -S alone 'logs-*') * 9 / 10)) ]
+    done
+}
+
 @test "what proofs keep of removed events takes nothing from the limit" {
     needs_built esdb-proof
     new_store proven --segment-size 256K
