@@ -402,7 +402,7 @@ fits() {
         rm -rf together && cp -a full together
         esdb-scavenge -q -S together 3>&- &
         first=$!
-        sleep "$delay"
+        sleep "$delay" # sleep: it only varies how the runs overlap; the result must hold for any delay
         esdb-scavenge -q -S together
         wait "$first"
         assert [ "$(count -S together 'logs-*')" -gt $(($(count -S alone 'logs-*') * 9 / 10)) ]
