@@ -34,6 +34,11 @@ pack() {
     tar --create --format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner "$@"
 }
 
+# Debian's name for the target architecture, as in /usr/lib/x86_64-linux-gnu.
+multiarch() {
+    $CC -dumpmachine | sed 's/-.*/-linux-gnu/'
+}
+
 # binutils NAME ARGUMENT...: runs that program for the target architecture.
 binutils() {
     "${CROSS:+$CROSS-}$1" "${@:2}"
@@ -51,7 +56,7 @@ find_libraries() {
     for name in $(needed_libraries "$1"); do
         [ -z "${libraries[$name]:-}" ] || continue
         # A cross compiler brings a libc of its own, which may be older than the one that the other libraries need.
-        file=/usr/lib/$($CC -print-multiarch)/$name
+        file=/usr/lib/$(multiarch)/$name
         [ -e "$file" ] || file=$(realpath "$(dirname "$($CC -print-file-name="$name")")")/$name
         [ -e "$file" ] || die "$1 needs $name, which $CC does not find"
         libraries[$name]=$file
@@ -79,7 +84,7 @@ static_archives() {
 
 # Reads names of files in the target architecture's library directory; prints the Debian packages that contain them.
 owners() {
-    sed "s|^|*/$($CC -print-multiarch)/|" | { xargs -r -d '\n' dpkg-query --search 2>/dev/null || true; } |
+    sed "s|^|*/$(multiarch)/|" | { xargs -r -d '\n' dpkg-query --search 2>/dev/null || true; } |
         sed 's/: .*//' | sort -u
 }
 
@@ -106,7 +111,7 @@ copy_locale() {
 # copy_iconv_modules FOLDER: the modules that esdb-iconv loads. They are a part of glibc, and must match its version.
 copy_iconv_modules() {
     local modules
-    modules=/usr/lib/$($CC -print-multiarch)/gconv
+    modules=/usr/lib/$(multiarch)/gconv
     [ -f "$modules/UTF-16.so" ] || die "needs the modules of iconv in $modules"
     mkdir -p "$1"
     cp -R "$modules/." "$1"

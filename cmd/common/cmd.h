@@ -29,7 +29,7 @@
 #include "libcore/options/common_options.h"
 
 /* Exit statuses that a tool can have: bit N for status N; those from 123 on use the upper bits. */
-#define CMD_STATUS_BIT(n) ((n) < 123 ? (n) : (n)-123 + 27)
+#define CMD_STATUS_BIT(n) ((n) < 123 ? (n) : (n) - 123 + 27)
 #define CMD_STATUS(n) (1u << CMD_STATUS_BIT(n))
 #define CMD_STATUS_READ \
     (CMD_STATUS(0) | CMD_STATUS(1) | CMD_STATUS(2) | CMD_STATUS(4) | CMD_STATUS(5) | CMD_STATUS(6) | CMD_STATUS(7))

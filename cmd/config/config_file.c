@@ -61,8 +61,8 @@ static struct cmd_config_problem *add_problem(struct cmd_config_source *s, const
     return &s->problems[s->problem_count++];
 }
 
-static struct cmd_config_problem *__attribute__((format(printf, 3, 4)))
-problem_at(struct reader *r, size_t line, const char *format, ...) {
+static struct cmd_config_problem *__attribute__((format(printf, 3, 4))) problem_at(struct reader *r, size_t line,
+                                                                                   const char *format, ...) {
     char text[2 * CMD_KEY_ROOM];
     int len = snprintf(text, sizeof text, "line %zu: ", line);
     va_list args;

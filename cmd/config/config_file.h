@@ -7,7 +7,9 @@
 
 /* The files that a store with addresses may name. */
 #define CMD_STORE_FILES 3
-extern const struct cmd_store_file { const char *key, *variable; } cmd_store_files[CMD_STORE_FILES];
+extern const struct cmd_store_file {
+    const char *key, *variable;
+} cmd_store_files[CMD_STORE_FILES];
 
 /* A value. A key with a list has one entry for each item. */
 struct cmd_config_entry {

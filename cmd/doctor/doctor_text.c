@@ -13,7 +13,7 @@
 static struct kept {
     struct kept *next;
     char text[];
-} * texts;
+} *texts;
 
 const char *cmd_doctor_string(struct esdb_text text) {
     struct kept *k = cmd_alloc(sizeof *k + text.len + 1);

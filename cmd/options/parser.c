@@ -167,7 +167,7 @@ static char *new_word(const char *dashes, const char *name, const char *rest) {
     static struct word {
         struct word *next;
         char text[];
-    } * words;
+    } *words;
     size_t size = strlen(dashes) + strlen(name) + strlen(rest) + 1;
     struct word *w = cmd_alloc(sizeof *w + size);
 

@@ -39,8 +39,8 @@ void cmd_csv_check_options(void) {
 /* Some spreadsheets drop white space before they look, and East Asian ones accept the full-width signs. */
 static bool begins_like_formula(struct esdb_text text) {
     static const char *const wide[] = {"\uff1d", "\uff0b", "\uff0d", "\uff20"};
-    static const bool is_sign[256] = {
-        ['='] = true, ['+'] = true, ['-'] = true, ['@'] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
+    static const bool is_sign[256] = {['='] = true,  ['+'] = true,  ['-'] = true, ['@'] = true,
+                                      ['\t'] = true, ['\r'] = true, ['\n'] = true};
 
     while (text.len > 0 && *text.at == ' ')
         text = (struct esdb_text){text.at + 1, text.len - 1};
@@ -54,8 +54,8 @@ static bool begins_like_formula(struct esdb_text text) {
 
 /* Any usual separator counts, because readers guess theirs, or split at several. */
 static bool needs_quotes(struct esdb_text text) {
-    static const bool is_special[256] = {
-        ['"'] = true, [','] = true, [';'] = true, ['|'] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true};
+    static const bool is_special[256] = {['"'] = true,  [','] = true,  [';'] = true, ['|'] = true,
+                                         ['\t'] = true, ['\r'] = true, ['\n'] = true};
 
     for (size_t i = 0; i < text.len; i++)
         if (is_special[(unsigned char)text.at[i]])

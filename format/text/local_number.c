@@ -103,7 +103,7 @@ static const char *strip_one(struct esdb_text *text, const char *const *words) {
 
 const char *fmt_strip_currency(struct esdb_text *amount) {
     static const char *const spaces[] = {" ", NO_BREAK_SPACE, NARROW_NO_BREAK_SPACE, NULL};
-    static const char *const currencies[] = {"R$",  "US$", "$",   "€",   "£",   "¥",   "₹",   "₩",   "₽", "₺",
+    static const char *const currencies[] = {"R$",  "US$", "$",   "€",   "£",   "¥",   "₹",   "₩",   "₽",   "₺",
                                              "kr",  "zł",  "Kč",  "AUD", "BRL", "CAD", "CHF", "CNY", "CZK", "DKK",
                                              "EUR", "GBP", "HUF", "INR", "JPY", "NOK", "PLN", "SEK", "USD", NULL};
     struct esdb_text rest = *amount;

@@ -89,8 +89,7 @@ struct es_scratch {
     struct es_buffer line, room; /* of the event that was read last */
     const esdb_archive *place;   /* that will keep the contents; borrowed. NULL, also once the file is there: $TMPDIR */
 };
-#define ES_SCRATCH_NONE \
-    { .fd = -1 }
+#define ES_SCRATCH_NONE {.fd = -1}
 int es_scratch_add(struct es_scratch *s, const void *bytes, size_t len, struct esdb_error *err);
 int es_scratch_flush(struct es_scratch *s, struct esdb_error *err); /* call before es_pread of s->fd */
 /* Reports a failed system call on s->fd, and returns rc. */

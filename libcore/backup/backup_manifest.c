@@ -20,8 +20,7 @@ static const char no_memory[] = "no memory";
 static const char newer[] = "was written by a newer version of esdb-backup";
 
 /* The lines with a number, in the order in which they are written. */
-#define NUMBER(name, is_hex) \
-    { #name, offsetof(struct es_backup_manifest, name), is_hex }
+#define NUMBER(name, is_hex) {#name, offsetof(struct es_backup_manifest, name), is_hex}
 static const struct {
     const char *key;
     size_t offset;

@@ -8,7 +8,7 @@
 #include "libcore/os/owner.h"
 
 #define ES_KEY_ROOM 224
-#define ES_CHAIN(checksum) ((checksum)&UINT32_MAX) /* what a key has of a frame's checksum */
+#define ES_CHAIN(checksum) ((checksum) & UINT32_MAX) /* what a key has of a frame's checksum */
 
 struct es_target {
     const char *where; /* a directory, or "exec:CMD"; borrowed */

@@ -11,7 +11,7 @@ struct es_hash_index {
     struct es_hash_slot {
         uint32_t hash;
         uint32_t item; /* number of the element + 1; 0: free */
-    } * slot;          /* owned */
+    } *slot;           /* owned */
     uint32_t slots;    /* 0 or a power of two */
     uint32_t count;
 };

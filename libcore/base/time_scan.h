@@ -92,10 +92,10 @@ static inline bool take_word(struct es_time_scan *s, const char *word) {
 
 /* Returns whether the character can separate a time from the rest of a line. */
 static inline bool is_delimiter(char c) {
-    static const bool delimiters[256] = {
-        ['\0'] = true, [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true, ['['] = true,
-        [']'] = true,  ['('] = true, [')'] = true,  ['<'] = true,  ['>'] = true,  ['"'] = true,
-        ['\''] = true, ['='] = true, ['|'] = true,  [','] = true,  [';'] = true,  ['\033'] = true};
+    static const bool delimiters[256] = {['\0'] = true, [' '] = true, ['\t'] = true,  ['\r'] = true, ['\n'] = true,
+                                         ['['] = true,  [']'] = true, ['('] = true,   [')'] = true,  ['<'] = true,
+                                         ['>'] = true,  ['"'] = true, ['\''] = true,  ['='] = true,  ['|'] = true,
+                                         [','] = true,  [';'] = true, ['\033'] = true};
 
     return delimiters[(unsigned char)c];
 }

@@ -3,11 +3,9 @@
 
 #include "libcore/filter/native/json_value.h"
 
-#define TEXTS_OF(e)                                                                                             \
-    {                                                                                                           \
-        &(e)->stream_id, &(e)->event_type, &(e)->event_id, &(e)->data, &(e)->metadata, &(e)->data_content_type, \
-            &(e)->metadata_content_type                                                                         \
-    }
+#define TEXTS_OF(e)                                                                                   \
+    {&(e)->stream_id,         &(e)->event_type,           &(e)->event_id, &(e)->data, &(e)->metadata, \
+     &(e)->data_content_type, &(e)->metadata_content_type}
 
 void es_event_save(const struct esdb_event *e, struct es_buffer *b) {
     const struct esdb_text *texts[] = TEXTS_OF(e);

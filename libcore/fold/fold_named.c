@@ -29,8 +29,8 @@
 enum { SAVE_AGAIN = ES_SUB_OVERTAKEN, FOLD_AGAIN };
 
 static const char after_schema_change[] = "after a schema change";
-static const char *const causes[] = {
-    [ES_STALE_BY_UNDELETION] = "after a stream was undeleted", [ES_STALE_BY_ERASURE] = "after an erasure"};
+static const char *const causes[] = {[ES_STALE_BY_UNDELETION] = "after a stream was undeleted",
+                                     [ES_STALE_BY_ERASURE] = "after an erasure"};
 static const char *const flaws[] = {[ES_FLAW_DELETED_STREAM] = "after a stream was deleted",
                                     [ES_FLAW_REPEATED_COPIES] = "after a link was created again"};
 

@@ -41,7 +41,7 @@ static int remove_if_useless(void *context, const char *name) {
 static unsigned size_class(const struct es_directory_unit *u) {
     unsigned class = 0;
     for (size_t n = u->to - u->from; n >= FAN; n /= FAN)
-        class ++;
+        class++;
     return class;
 }
 
@@ -237,7 +237,7 @@ static int merge_one(struct es_directory *d, mode_t mode, struct esdb_error *err
     unsigned largest = 0;
     for (size_t i = 0; i < d->unit_count; i++)
         largest = size_class(&d->unit[i]) > largest ? size_class(&d->unit[i]) : largest;
-    for (unsigned class = 0; class <= largest; class ++) {
+    for (unsigned class = 0; class <= largest; class++) {
         size_t first_unit = 0;
         bool changed = false;
         int rc = find_run(d, class, &first_unit, &changed, err);

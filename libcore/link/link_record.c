@@ -23,10 +23,8 @@ struct number {
     const char *key;
     size_t offset;
 };
-#define OF_RECORD(member) \
-    { #member, offsetof(struct es_link_record, member) }
-#define OF_CHECKPOINT(member) \
-    { #member, offsetof(struct es_link_checkpoint, member) }
+#define OF_RECORD(member) {#member, offsetof(struct es_link_record, member)}
+#define OF_CHECKPOINT(member) {#member, offsetof(struct es_link_checkpoint, member)}
 static const struct number record_numbers[] = {OF_RECORD(timeout_ms), OF_RECORD(start),      OF_RECORD(created_us),
                                                OF_RECORD(first_copy), OF_RECORD(first_skip), {0}};
 static const struct number checkpoint_numbers[] = {OF_CHECKPOINT(position),      OF_CHECKPOINT(next_copy),

@@ -5,10 +5,8 @@
 
 #include "libcore/esdb.h"
 
-#define ES_COUNT(key, n) \
-    { (key), (uint64_t)(n), NULL }
-#define ES_WORD(key, text) \
-    { (key), 0, (text) }
+#define ES_COUNT(key, n) {(key), (uint64_t)(n), NULL}
+#define ES_WORD(key, text) {(key), 0, (text)}
 
 /* The variable that passes a span's id to child processes. */
 #define ES_PARENT_VARIABLE "ESDB_TRACE_PARENT"

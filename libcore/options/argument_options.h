@@ -9,8 +9,7 @@ enum { ES_OPT_ARG = 2900, ES_OPT_ARGJSON };
 
 extern const struct es_option es_argument_options[];
 
-#define ES_GROUP_ARGUMENTS \
-    { "Variables of jq programs", es_argument_options }
+#define ES_GROUP_ARGUMENTS {"Variables of jq programs", es_argument_options}
 
 /* Adds NAME=VALUE to `arguments` if the option is one of these two, and otherwise does nothing. Errors as in value.h. */
 int es_argument_option_take(struct es_buffer *arguments, int id, const char *pair, struct esdb_error *err);

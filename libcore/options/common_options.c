@@ -45,11 +45,13 @@ const struct es_option es_store_options[] = {
     {0},
 };
 
-#define CONSISTENT                                                                                                  \
-    {                                                                                                               \
-        0, "consistent", NULL, "include everything committed on any node; requires a majority",                     \
-            .flags = ES_REMOTE, .rest_help = "in a cluster: with everything that was committed anywhere before now" \
-    }
+#define CONSISTENT                                                    \
+    {0,                                                               \
+     "consistent",                                                    \
+     NULL,                                                            \
+     "include everything committed on any node; requires a majority", \
+     .flags = ES_REMOTE,                                              \
+     .rest_help = "in a cluster: with everything that was committed anywhere before now"}
 
 const struct es_option es_consistent_option[] = {CONSISTENT, {0}};
 

@@ -56,17 +56,11 @@ extern const struct es_option es_store_options[], es_color_options[], es_output_
 extern const struct es_option es_consistent_option[]; /* only the first of those */
 extern const struct es_option es_warning_options[];
 
-#define ES_GROUP_STORE \
-    { "Store", es_store_options }
-#define ES_GROUP_COLOR \
-    { "Output", es_color_options }
-#define ES_GROUP_OUTPUT \
-    { "Output", es_output_options }
-#define ES_GROUP_FRESH \
-    { "Replicated stores", es_consistency_options }
-#define ES_GROUP_CONSISTENT \
-    { "Replicated stores", es_consistent_option }
-#define ES_GROUP_WARNINGS \
-    { "Warnings", es_warning_options }
+#define ES_GROUP_STORE {"Store", es_store_options}
+#define ES_GROUP_COLOR {"Output", es_color_options}
+#define ES_GROUP_OUTPUT {"Output", es_output_options}
+#define ES_GROUP_FRESH {"Replicated stores", es_consistency_options}
+#define ES_GROUP_CONSISTENT {"Replicated stores", es_consistent_option}
+#define ES_GROUP_WARNINGS {"Warnings", es_warning_options}
 
 #endif

@@ -12,12 +12,14 @@
 #include "libcore/filter/union.h"
 #include "libcore/index/time_search.h"
 
-#define AS_OF                                                                                                       \
-    {                                                                                                               \
-        0, "as-of", "WHEN", "read the store as it was at a TIME, or when pos:N was its newest event", ES_OPT_AS_OF, \
-            .flags = ES_REMOTE | ES_BY_TOOL,                                                                        \
-            .rest_help = "the store as it was at a time, or when pos:N was its newest event"                        \
-    }
+#define AS_OF                                                                  \
+    {0,                                                                        \
+     "as-of",                                                                  \
+     "WHEN",                                                                   \
+     "read the store as it was at a TIME, or when pos:N was its newest event", \
+     ES_OPT_AS_OF,                                                             \
+     .flags = ES_REMOTE | ES_BY_TOOL,                                          \
+     .rest_help = "the store as it was at a time, or when pos:N was its newest event"}
 
 const struct es_option es_selection_options[] = {
     {'a', "all", NULL, "select all streams", ES_OPT_ALL, .flags = ES_REMOTE, .rest_help = "all streams",

@@ -49,18 +49,12 @@ extern const struct es_option es_erasure_options[], es_parse_options[];
 extern const struct es_option es_as_of_options[];   /* --as-of alone */
 extern const struct es_option es_stream_operands[]; /* the operands of a tool, as a parameter */
 
-#define ES_GROUP_SELECTION \
-    { "Streams", es_selection_options }
-#define ES_GROUP_FILTER \
-    { "Filters (an event must pass each kind that is given)", es_filter_options }
-#define ES_GROUP_PARSE \
-    { "Lines of text", es_parse_options }
-#define ES_GROUP_UPCAST \
-    { "Schemas", es_upcast_options }
-#define ES_GROUP_ERASURES \
-    { "Read models", es_erasure_options }
-#define ES_GROUP_TIME \
-    { "Time", es_time_options }
+#define ES_GROUP_SELECTION {"Streams", es_selection_options}
+#define ES_GROUP_FILTER {"Filters (an event must pass each kind that is given)", es_filter_options}
+#define ES_GROUP_PARSE {"Lines of text", es_parse_options}
+#define ES_GROUP_UPCAST {"Schemas", es_upcast_options}
+#define ES_GROUP_ERASURES {"Read models", es_erasure_options}
+#define ES_GROUP_TIME {"Time", es_time_options}
 
 /* What was taken so far. It borrows the values. */
 struct es_selection {

@@ -53,7 +53,7 @@ __attribute__((constructor)) static void es_choose_tiny_groups(void) {
     es_tiny_groups = number ? (uint32_t)strtoull(number, NULL, 0) : 0;
 }
 
-#define ES_SIZE(usual, group, tiny) (es_tiny_groups >> (group)&1 ? (tiny) : (usual))
+#define ES_SIZE(usual, group, tiny) (es_tiny_groups >> (group) & 1 ? (tiny) : (usual))
 
 #else
 

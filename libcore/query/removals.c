@@ -13,8 +13,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
 
-#define MEMBER(name) \
-    { #name, offsetof(struct es_removal, name) }
+#define MEMBER(name) {#name, offsetof(struct es_removal, name)}
 
 static const struct {
     const char *key;

@@ -46,8 +46,7 @@ struct list {
     struct es_buffer ranges, pages;
 };
 
-#define MEMBER(name) \
-    { #name, offsetof(struct range, name) }
+#define MEMBER(name) {#name, offsetof(struct range, name)}
 
 static const struct {
     const char *key;

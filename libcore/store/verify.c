@@ -32,7 +32,7 @@
 struct versions {
     struct version {
         uint64_t hash, next; /* next version; 0: empty slot */
-    } * slot;
+    } *slot;
     size_t slots, used; /* slots: a power of two */
 };
 

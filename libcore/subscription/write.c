@@ -8,9 +8,9 @@
 
 /* Checkpoints have a span of their own, and acknowledgements and renewals are routine. */
 static void trace(const esdb_subscription *s, const struct es_sub_change *change) {
-    static const char *const states[ES_SUB_KINDS] = {
-        [ES_SUB_CREATED] = "created", [ES_SUB_CHANGED] = "changed",   [ES_SUB_CLAIMED] = "claimed",
-        [ES_SUB_SOUGHT] = "moved",    [ES_SUB_RELEASED] = "released", [ES_SUB_REMOVED] = "removed"};
+    static const char *const states[ES_SUB_KINDS] = {[ES_SUB_CREATED] = "created",   [ES_SUB_CHANGED] = "changed",
+                                                     [ES_SUB_CLAIMED] = "claimed",   [ES_SUB_SOUGHT] = "moved",
+                                                     [ES_SUB_RELEASED] = "released", [ES_SUB_REMOVED] = "removed"};
     struct esdb_span about = {.op = "subscription_change", .store = esdb_path(s->db), .name = es_sub_name(s)};
     if (states[s->state.kind]) {
         esdb_telemetry_note(

@@ -4,8 +4,7 @@
 
 #include "replicate/node/daemon.h"
 
-#define FIELD(name, member) \
-    { name, offsetof(struct rd_config, member), sizeof((struct rd_config *)0)->member }
+#define FIELD(name, member) {name, offsetof(struct rd_config, member), sizeof((struct rd_config *)0)->member}
 
 /* Settings that are only used at startup. The parser zeroes what follows a string, so they compare as bytes. */
 static const struct {

@@ -66,8 +66,7 @@ struct http_parameters {
     const struct es_option *table; /* NULL ends the list */
     const char *names;             /* of the rows that are meant, separated by spaces; NULL: all */
 };
-#define HTTP_SOME(table, names) \
-    { table, names }
+#define HTTP_SOME(table, names) {table, names}
 #define HTTP_ALL(table) HTTP_SOME(table, NULL)
 #define HTTP_TABLES_MAX 20 /* including the end */
 

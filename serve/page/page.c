@@ -45,7 +45,9 @@
 
 FILES(DEFINE)
 
-static const struct { const char *name, *type, *text; } files[] = {FILES(ENTRY)};
+static const struct {
+    const char *name, *type, *text;
+} files[] = {FILES(ENTRY)};
 
 static void send_file(struct http_request *r) {
     const char *name = r->names[0] ? r->names[0] : "index.html";

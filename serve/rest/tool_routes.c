@@ -154,21 +154,29 @@ static void trace_events(struct http_request *r) {
         sv_run_tool(r);
 }
 
-#define TRACE_EVENTS(command, id, summary, names)                                            \
-    {                                                                                        \
-        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command, trace_events, \
-            .parameters = {HTTP_ALL(es_trace_list_options),                                  \
-                           HTTP_ALL(es_output_options),                                      \
-                           {es_trace_graph_options, names},                                  \
-                           FRESH,                                                            \
-                           HTTP_ARGUMENTS},                                                  \
-            .gives = HTTP_LINES, .negotiates = true                                          \
-    }
-#define TRACE_GRAPH(command, options, id, summary, type)                                            \
-    {                                                                                               \
-        "GET", "/traces/" command "/{id}", id, summary, "esdb-trace " command options, sv_run_tool, \
-            .parameters = {{es_trace_graph_options, "by max no-archive"}, FRESH}, .gives = type     \
-    }
+#define TRACE_EVENTS(command, id, summary, names)    \
+    {"GET",                                          \
+     "/traces/" command "/{id}",                     \
+     id,                                             \
+     summary,                                        \
+     "esdb-trace " command,                          \
+     trace_events,                                   \
+     .parameters = {HTTP_ALL(es_trace_list_options), \
+                    HTTP_ALL(es_output_options),     \
+                    {es_trace_graph_options, names}, \
+                    FRESH,                           \
+                    HTTP_ARGUMENTS},                 \
+     .gives = HTTP_LINES,                            \
+     .negotiates = true}
+#define TRACE_GRAPH(command, options, id, summary, type)                   \
+    {"GET",                                                                \
+     "/traces/" command "/{id}",                                           \
+     id,                                                                   \
+     summary,                                                              \
+     "esdb-trace " command options,                                        \
+     sv_run_tool,                                                          \
+     .parameters = {{es_trace_graph_options, "by max no-archive"}, FRESH}, \
+     .gives = type}
 
 const struct http_route sv_tool_routes[] = {
     {"GET", "/streams", "listStreams", "List streams", "esdb-stream list", list_streams,

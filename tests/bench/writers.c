@@ -124,7 +124,7 @@ static struct {
         _Alignas(64) _Atomic enum state state;
         char record[RECORD_SIZE];
     } slots[PROCESSES_MAX];
-} * shared;
+} *shared;
 static int file;
 
 static void make_file(void) {

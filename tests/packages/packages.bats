@@ -139,6 +139,6 @@ systemctl --system daemon-reload'
     mapfile -t files < <(grep -r -l --include='*.c' __SSE2__ "$REPO"/{format,libcore,cmd})
     [ ${#files[@]} -gt 0 ]
     for file in "${files[@]}"; do
-        gcc -std=c2x -D_GNU_SOURCE -U__SSE2__ -I"$REPO" -Wall -Wextra -Werror -c -o /dev/null "$file"
+        gcc -std=c23 -D_GNU_SOURCE -U__SSE2__ -I"$REPO" -Wall -Wextra -Werror -c -o /dev/null "$file"
     done
 }

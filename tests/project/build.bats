@@ -109,7 +109,7 @@ END
 @test "an unsafe string function is a compile error" {
     for call in 'strcpy(b, a)' 'strcat(b, a)' 'sprintf(b, "%s", a)' 'atoi(a)' 'strtok(b, a)'; do
         printf 'int f(char *b, const char *a);\nint f(char *b, const char *a) { return (int)(long)%s; }\n' "$call" >bad.c
-        run gcc -std=c2x -D_GNU_SOURCE -include "$REPO/format/banned.h" -fsyntax-only bad.c
+        run gcc -std=c23 -D_GNU_SOURCE -include "$REPO/format/banned.h" -fsyntax-only bad.c
         assert_failure
         assert_output --partial 'poisoned'
     done

@@ -98,7 +98,7 @@ fake_debian() {
 
 @test "the demo installs the optional libraries that apt offers, and adds no source for libraft" {
     fake_debian 0.15.0-1
-    run -0 make -n -C "$REPO" demo SUBMAKE=true
+    run -0 make -n -C "$REPO" demo SUBMAKE=true CC=gcc
     assert_equal "$(grep scripts/deps <<<"$output")" $'scripts/deps base\nscripts/deps --if-available optional'
     run -0 "$REPO/scripts/deps" --if-available optional
     refute_output --partial backports

@@ -66,10 +66,10 @@ add_optional_libraries() {
 
 @test "a packager's _FORTIFY_SOURCE is kept" {
     run -0 plan "$new/obj/cmd/esdb.o"
-    assert_output --partial -D_FORTIFY_SOURCE=2
-    for setting in CPPFLAGS=-D_FORTIFY_SOURCE=3 CFLAGS=-Wp,-D_FORTIFY_SOURCE=3; do
+    assert_output --partial -D_FORTIFY_SOURCE=3
+    for setting in CPPFLAGS=-D_FORTIFY_SOURCE=2 CFLAGS=-Wp,-D_FORTIFY_SOURCE=2; do
         run -0 plan "$setting" "$new/obj/cmd/esdb.o"
-        assert_equal "$(grep -o -e '-._FORTIFY_SOURCE[=0-9]*' <<<"$output" | sort -u)" -D_FORTIFY_SOURCE=3
+        assert_equal "$(grep -o -e '-._FORTIFY_SOURCE[=0-9]*' <<<"$output" | sort -u)" -D_FORTIFY_SOURCE=2
     done
 }
 
@@ -86,7 +86,43 @@ add_optional_libraries() {
     assert_output --partial 'uses glibc 2.33'
 }
 
-@test "without a compiler or its headers, make can still install them" {
+# add_compiler WORDS: prefix/cc prints these for the major versions of clang and GCC, and is gcc otherwise.
+add_compiler() {
+    printf '#!/bin/sh\n[ "$*" = "-E -P -x c -" ] || exec gcc "$@"\necho %s\n' "$1" >prefix/cc
+    chmod +x prefix/cc
+}
+
+@test "an older or missing compiler stops make at once, with one sentence that says where to get GCC 16" {
+    local pair
+    for pair in '__clang_major__ 15:GCC 15' '21 4:clang 21' ':not installed'; do
+        add_compiler "${pair%:*}"
+        for goal in all demo check install; do
+            run -2 plan CC="$PWD/prefix/cc" "$goal"
+            assert_output --regexp "^Makefile:[0-9]+: \*\*\* esdb needs GCC 16 or newer, but $PWD/prefix/cc is ${pair#*:}; .*install-gcc.*Stop\.\$"
+            assert_equal "${#lines[@]}" 1
+        done
+        run -0 plan CC="$PWD/prefix/cc" help clean uninstall
+    done
+    for words in '__clang_major__ 16' '__clang_major__ 17' '22 4'; do
+        add_compiler "$words"
+        run -0 plan CC="$PWD/prefix/cc" "$new/obj/cmd/esdb.o"
+        assert_output --partial -std=c23
+    done
+}
+
+@test "install-gcc changes nothing without a prefix, without micromamba, or where a gcc exists" {
+    run -2 "$REPO/scripts/install-gcc"
+    run -1 env PATH=/nonexistent "$REPO/scripts/install-gcc" "$PWD/prefix"
+    assert_output --partial 'micromamba is not in PATH'
+    mkdir prefix/bin
+    ln -s /bin/false prefix/bin/micromamba
+    echo mine >prefix/bin/gcc
+    PATH=$PWD/prefix/bin:$PATH run -1 "$REPO/scripts/install-gcc" "$PWD/prefix"
+    assert_output --partial 'exists already'
+    assert_equal "$(cat prefix/bin/gcc)" mine
+}
+
+@test "without a compiler or the C library's headers, make can still install packages" {
     for setting in CC=/nonexistent CPPFLAGS=-nostdinc; do
         run -0 plan "$setting" deps-build
         assert_line 'scripts/deps build'

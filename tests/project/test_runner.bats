@@ -172,7 +172,7 @@ int main(int argc, char **argv) {
     return argv[1][0] == 'o' ? argc + 2147483647 : 0;
 }
 END
-    "${CC:-cc}" -fsanitize=address,undefined -fno-sanitize-recover=all -o faulty faulty.c || skip 'the compiler has no sanitizers'
+    "${CC:-gcc}" -fsanitize=address,undefined -fno-sanitize-recover=all -o faulty faulty.c || skip 'the compiler has no sanitizers'
     ./faulty none || skip 'sanitized programs cannot run here'
     for fault in none freed overflow assertion; do
         add_test listed.bats "$fault" "assert_equal \"\$('$PWD/faulty' $fault 2>/dev/null | cat)\" right"

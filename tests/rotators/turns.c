@@ -32,7 +32,7 @@ static struct shared {
     uint64_t calls_left; /* the call on a log that brings this to 0 gives up the turn first */
     uint64_t count;
     struct file files[FILES_MAX];
-} * shared;
+} *shared;
 
 static _Atomic char is_log[FDS_MAX];
 

@@ -42,7 +42,7 @@ WIDE static inline __m256i look_up(const uint8_t table[16], __m256i bytes, enum 
 
 /* Returns the buckets whose windows may begin at each of 32 offsets. */
 WIDE static inline __m256i buckets_of(const struct es_sequences *all, struct step s, enum half half) {
-    const uint8_t(*tables)[16] = half == HIGH ? all->by_high_bits : all->by_low_bits;
+    const uint8_t (*tables)[16] = half == HIGH ? all->by_high_bits : all->by_low_bits;
     return look_up(tables[0], s.first, half) & look_up(tables[1], s.second, half) & look_up(tables[2], s.third, half) &
            look_up(tables[3], s.fourth, half);
 }

@@ -43,6 +43,6 @@ __attribute__((visibility("default"))) int fdatasync(int fd) {
 
 __attribute__((visibility("default"))) ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at) {
     ssize_t (*real)(int, const void *, size_t, off_t) =
-        (ssize_t(*)(int, const void *, size_t, off_t))(intptr_t)next("pwrite");
+        (ssize_t (*)(int, const void *, size_t, off_t))(intptr_t)next("pwrite");
     return fails() ? -1 : real(fd, bytes, len, at);
 }

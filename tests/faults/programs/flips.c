@@ -234,7 +234,7 @@ static int ask_one(esdb *db, const struct esdb_query *q, const char *what, size_
     if (read_subset(db, q, &seen, &failed) < 0)
         return -1;
     return failed == 0 ? seen == right ? 0 : check_fail("%s: %zu events of %zu and no error", what, seen, right)
-           : must ? check_fail("%s: an error, though only an index is damaged", what)
+           : must      ? check_fail("%s: an error, though only an index is damaged", what)
                        : 0;
 }
 

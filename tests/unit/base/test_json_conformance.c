@@ -25,10 +25,8 @@ struct json_case {
     size_t offset;    /* of the error */
 };
 
-#define Y(name, text) \
-    { name, text, sizeof(text) - 1, NULL, 0 }
-#define N(name, text, offset, what) \
-    { name, text, sizeof(text) - 1, what, offset }
+#define Y(name, text) {name, text, sizeof(text) - 1, NULL, 0}
+#define N(name, text, offset, what) {name, text, sizeof(text) - 1, what, offset}
 
 #define TEN(x) x x x x x x x x x x
 

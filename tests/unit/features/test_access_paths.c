@@ -16,7 +16,9 @@ static const struct esdb_text types[] = {{"Rare", 4}, {"Odd", 3}};
 static const struct esdb_where hot = {{"correlation_id", 14}, {"hot", 3}};
 
 /* How often each thing has happened, so that a test cannot pass without it. */
-static struct { uint64_t by_key, by_threads, corrupt, incomplete; } met;
+static struct {
+    uint64_t by_key, by_threads, corrupt, incomplete;
+} met;
 
 /* ---- the store ---- */
 

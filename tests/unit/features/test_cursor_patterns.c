@@ -20,7 +20,9 @@ static struct esdb_error err;
 static uint32_t id_count;
 
 /* Events that were found through an index, forwards and backwards. */
-static struct found { uint64_t active, sealed, compressed; } found[2];
+static struct found {
+    uint64_t active, sealed, compressed;
+} found[2];
 static uint64_t removal_reports, damage_reports;
 
 static bool one_in(uint32_t n) {

@@ -17,10 +17,8 @@ struct member {
 };
 
 #define END(member) (offsetof(struct esdb_query, member) + sizeof((struct esdb_query *)0)->member)
-#define MEMBER(member, purpose) \
-    { #member, offsetof(struct esdb_query, member), END(member), purpose }
-#define LIST(list, count, purpose) \
-    { #list, offsetof(struct esdb_query, list), END(count), purpose }
+#define MEMBER(member, purpose) {#member, offsetof(struct esdb_query, member), END(member), purpose}
+#define LIST(list, count, purpose) {#list, offsetof(struct esdb_query, list), END(count), purpose}
 
 static const struct member members[] = {
     MEMBER(flags, OTHER),

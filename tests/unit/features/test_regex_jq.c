@@ -20,7 +20,7 @@
 /* ---- random programs and texts, with the escapes of JSON ---- */
 
 static void add_pattern(struct es_buffer *b, unsigned depth) {
-    static const char *const atoms[] = {"a",       "b",     "A",        "é",     "ß",     "😀",     " ",
+    static const char *const atoms[] = {"a",       "b",     "A",        "é",     "ß",     "😀",    " ",
                                         "1",       ".",     ".",        "\\\\w", "\\\\d", "\\\\s", "\\\\S",
                                         "[a-c]",   "[^a]",  "\\\\p{L}", "\\\"",  "\\\\n", "ss",    "\\u0000",
                                         "\\\\xc3", "\\\\X", "\\\\1",    "[",     "#"};
@@ -81,7 +81,7 @@ static char *random_program(void) {
 }
 
 static char *random_input(void) {
-    static const char *const pieces[] = {"a", "a", "a", "b", "b",    "A",   "é",    "É",       "ß",        "ss",
+    static const char *const pieces[] = {"a", "a", "a", "b",  "b",    "A",   "é",    "É",       "ß",        "ss",
                                          " ", " ", "1", "😀", "\\\"", "\\n", "\\\\", "\\u0000", "e\\u0301", "\x7f"};
     static const char *const others[] = {"null", "1", "[\"a\"]", "\"a\\ud800\"", "\"a\xff\"", "\"a"};
     struct es_buffer b = {0};
@@ -260,7 +260,7 @@ static unsigned compare_ruling_out(jq_state *jq, size_t number, const char *prog
 }
 
 static char *random_test(void) {
-    static const char *const parts[] = {"a", "aa", "aaa",   "ab",    "éa",    "ss ",       "ß",        "😀",    "b",
+    static const char *const parts[] = {"a", "aa", "aaa",   "ab",    "éa",    "ss ",       "ß",        "😀",   "b",
                                         ".", "*",  "?",     "+",     "+?",    "{0}",       "{0,1}",    "{",    "{2,1}",
                                         "(", ")",  "(a|b)", "(?:a)", "(?i)",  "|",         "^",        "$",    "\\\\b",
                                         "[", "]",  "[a-b]", "[b-a]", "[^a-]", "[\\\\d-a]", "\\\\\\\\", "\\\\", "\\\\w"};

@@ -75,7 +75,7 @@ static void add_pattern(struct es_buffer *b, unsigned depth) {
 static void add_text(struct es_buffer *b) {
     static const char *const ascii[] = {"a", "a", "b", "ab", "A",   "B",    "s",    "S",   "k",   "1",
                                         " ", ".", ":", "/",  "\\/", "\\\"", "\\\\", "\\n", "\x7f"};
-    static const char *const others[] = {"é",       "É",       "ß",       "😀",       "\\u00e9",
+    static const char *const others[] = {"é",       "É",       "ß",       "😀",      "\\u00e9",
                                          "\\u017f", "\\u212a", "\\u0661", "\\u00a0", "\\ud83d\\ude00"};
     const bool is_ascii = test_random() % 3 > 0;
 
