@@ -6,6 +6,7 @@
  *   demand N                          with --pull: N more events */
 #include <errno.h>
 #include <poll.h>
+#include <stdckdint.h>
 #include <unistd.h>
 
 #include "cmd/tail/tail.h"
@@ -88,7 +89,7 @@ static void take_demand(struct acked *a, struct esdb_text rest) {
 
     if (!es_digits_parse(word, &n))
         cmd_message("standard input: 'demand %.*s' is not a number", (int)word.len, word.at);
-    else if (__builtin_add_overflow(a->t->demand, n, &a->t->demand))
+    else if (ckd_add(&a->t->demand, a->t->demand, n))
         a->t->demand = UINT64_MAX;
 }
 

@@ -1,5 +1,7 @@
 #include "format/text/digits.h"
 
+#include <stdckdint.h>
+
 char *fmt_digits_print(char *at, const char *before, uint64_t n) {
     char digits[20];
     size_t first = sizeof digits;
@@ -13,7 +15,7 @@ bool fmt_digits_take(struct esdb_text *text, uint64_t *out) {
     uint64_t n = 0;
     size_t len = 0;
     for (; len < text->len && fmt_is_digit(text->at[len]); len++)
-        if (__builtin_mul_overflow(n, 10, &n) || __builtin_add_overflow(n, (uint64_t)(text->at[len] - '0'), &n))
+        if (ckd_mul(&n, n, 10) || ckd_add(&n, n, (uint64_t)(text->at[len] - '0')))
             return false;
     if (len == 0)
         return false;

@@ -1,5 +1,6 @@
 #include "libcore/base/decimal.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -126,8 +127,7 @@ static bool add(struct es_decimal *a, const struct es_decimal *b) {
     int32_t exponent = x.exponent < y.exponent ? x.exponent : y.exponent;
     if (!scale(&x, exponent) || !scale(&y, exponent))
         return false;
-    if (__builtin_add_overflow(x.coefficient, y.coefficient, &x.coefficient) || x.coefficient >= limit() ||
-        x.coefficient <= -limit())
+    if (ckd_add(&x.coefficient, x.coefficient, y.coefficient) || x.coefficient >= limit() || x.coefficient <= -limit())
         return false;
     if (x.exponent > ES_DECIMAL_EXPONENT_MAX - (int32_t)ES_DECIMAL_DIGITS) {
         normalize(&x); /* as it is written, and must be read again */

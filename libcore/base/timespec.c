@@ -2,6 +2,7 @@
 #include "libcore/base/timespec.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -367,9 +368,8 @@ static int take_span(struct scan *s, uint64_t *out) {
             if ((rc = take_unit(s, &unit)) != 0)
                 return rc;
         s->lacks_unit |= s->at == before_unit;
-        if (__builtin_mul_overflow(n, unit, &part) ||
-            __builtin_add_overflow(part, (uint64_t)((unsigned __int128)millionths * unit / SECOND), &part) ||
-            __builtin_add_overflow(*out, part, out))
+        if (ckd_mul(&part, n, unit) ||
+            ckd_add(&part, part, (uint64_t)((unsigned __int128)millionths * unit / SECOND)) || ckd_add(out, *out, part))
             return wrong(s, start, "the time is too long");
         skip_blanks(s);
     } while (next_is_digit(s));

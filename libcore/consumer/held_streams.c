@@ -15,7 +15,7 @@ struct es_held_stream {
     uint64_t *positions;     /* ascending; owned */
     size_t first, end, room; /* `first` moves, because events usually leave in order */
     size_t len;
-    char name[];
+    char name[] __attribute__((counted_by(len)));
 };
 
 static struct es_held_stream **streams_of(const struct es_held_streams *h) {

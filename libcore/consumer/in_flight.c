@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -225,7 +226,8 @@ bool es_in_flight_holds_suspect(const struct es_in_flight *f, uint64_t client) {
 void es_in_flight_lease(struct es_in_flight *f, struct es_delivery *d, uint64_t lease_ms) {
     uint64_t now = lease_ms < UINT64_MAX ? es_monotonic_ms() : 0;
 
-    d->until_ms = lease_ms < UINT64_MAX - now ? now + lease_ms : UINT64_MAX;
+    if (ckd_add(&d->until_ms, now, lease_ms))
+        d->until_ms = UINT64_MAX;
     if (d->until_ms < f->lease_ms)
         f->lease_ms = d->until_ms;
 }

@@ -160,7 +160,7 @@ struct __attribute__((packed)) entry {
     uint32_t owner, len;
     uint32_t previous; /* the offset of the owner's entry before this one */
     char kind;
-    char bytes[];
+    char bytes[] __attribute__((counted_by(len)));
 };
 
 static struct entry *entry_at(const struct es_tally_pool *pool, uint32_t offset) {

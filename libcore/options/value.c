@@ -2,6 +2,7 @@
 #include "libcore/options/value.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -56,7 +57,7 @@ bool es_scaled_parse(const char *text, const struct es_unit *units, bool ignores
 
     while (units->name && (ignores_case ? strcasecmp : strcmp)(name, units->name) != 0)
         units++;
-    if (!units->name || !es_digits_parse(text_before(text, name), &n) || __builtin_mul_overflow(n, units->factor, &n))
+    if (!units->name || !es_digits_parse(text_before(text, name), &n) || ckd_mul(&n, n, units->factor))
         return false;
     *out = n;
     return true;

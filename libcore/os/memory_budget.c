@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <malloc.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,8 +101,9 @@ void *es_malloc(size_t size) {
 }
 
 void *es_calloc(size_t count, size_t size) {
-    bool granted = count <= SIZE_MAX / size && es_memory_grants(count * size);
-    return granted ? claim(calloc(count, size), 0, count * size) : NULL;
+    size_t total;
+    bool granted = !ckd_mul(&total, count, size) && es_memory_grants(total);
+    return granted ? claim(calloc(count, size), 0, total) : NULL;
 }
 
 void *es_realloc(void *at, size_t size) {

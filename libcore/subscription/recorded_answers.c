@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "format/system_streams.h"
@@ -243,7 +244,7 @@ static int take_record(struct es_recorded_answers *r, const esdb_subscription *s
     if (has_lanes && (rc = take_lanes(r, data)) != 0)
         return rc;
     for (fmt_json_walk_init(&walk, open); fmt_json_element(&walk, &element);) {
-        if (!es_digits_parse(element, &step) || __builtin_add_overflow(position, step, &position))
+        if (!es_digits_parse(element, &step) || ckd_add(&position, position, step))
             return ESDB_END;
         if (es_buffer_add(&r->open, &position, sizeof position) != 0)
             return -ENOMEM;

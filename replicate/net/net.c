@@ -1,4 +1,5 @@
 /* net.c: accepts connections, and carries the handshake and messages on them. */
+#include <assert.h>
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdarg.h>
@@ -93,7 +94,7 @@ struct write {
     uv_write_t request;
     struct connection *connection;
     size_t len;
-    unsigned char bytes[];
+    unsigned char bytes[] __attribute__((counted_by(len)));
 };
 
 static void written(uv_write_t *request, int status) {
@@ -165,10 +166,13 @@ static bool send_message(struct connection *c, const struct rep_bytes *parts, si
     if (waiting > 0 && waiting + total > net->config->send_buffer_bytes) /* a single message is always accepted */
         return false;
     size_t records = (total + RD_RECORD_DATA_MAX - 1) / RD_RECORD_DATA_MAX;
-    struct write *w = malloc(sizeof *w + total + records * (RD_RECORD_HEADER + RD_RECORD_OVERHEAD));
+    const size_t len = total + records * (RD_RECORD_HEADER + RD_RECORD_OVERHEAD);
+    struct write *w = malloc(sizeof *w + len);
     if (!w)
         return false;
-    w->len = seal(&c->handshake.channel, parts, count, total, net->plain, w->bytes);
+    w->len = len;
+    const size_t sealed = seal(&c->handshake.channel, parts, count, total, net->plain, w->bytes);
+    assert(sealed == len);
     if (write_bytes(c, w))
         return true;
     rd_connection_close(c); /* the stream now lacks a record */

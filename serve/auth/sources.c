@@ -31,7 +31,7 @@ struct http_sources {
     uint64_t checked_end;     /* what the log says before this position was checked */
     int64_t link_creations;   /* the version of FMT_LINK_CREATIONS_STREAM then */
     size_t link_count;
-    struct noted_link links[];
+    struct noted_link links[] __attribute__((counted_by(link_count)));
 };
 
 /* How far the copies of some links were found readable with some tokens. It belongs to one handle of a store. */
@@ -90,8 +90,9 @@ static struct noted_link *note(struct http_request *r, const struct esdb_link_in
     }
     s = sv_grow(s, sizeof *s + (s->link_count + 1) * sizeof link);
     sv_exchange(r)->sources = s;
-    s->links[s->link_count] = link;
-    return &s->links[s->link_count++];
+    s->link_count++;
+    s->links[s->link_count - 1] = link;
+    return &s->links[s->link_count - 1];
 }
 
 /* ---- copies ---- */

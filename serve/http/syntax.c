@@ -2,6 +2,7 @@
 #include "serve/http/syntax.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 #include <strings.h>
 
 #include "format/text/compare.h"
@@ -160,13 +161,12 @@ bool sv_is_local_host(const char *host) {
 
 const char *sv_parse_digits(const char *text, int base, uint64_t *out) {
     const char *p = text;
+    int64_t n = 0;
 
-    *out = 0;
-    for (int value; (value = fmt_hex_digit(*p)) >= 0 && value < base; p++) {
-        if (*out > ((uint64_t)INT64_MAX - (uint64_t)value) / (uint64_t)base)
+    for (int value; (value = fmt_hex_digit(*p)) >= 0 && value < base; p++)
+        if (ckd_mul(&n, n, base) || ckd_add(&n, n, value))
             return NULL;
-        *out = *out * (uint64_t)base + (uint64_t)value;
-    }
+    *out = (uint64_t)n;
     return p > text ? p : NULL;
 }
 

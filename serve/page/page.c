@@ -2,7 +2,6 @@
  * store, so anyone may get them; the page then makes the same requests as any other client. */
 #include <ctype.h>
 
-#include "serve/http/embed.h"
 #include "serve/http/request.h"
 
 #define HTML "text/html; charset=utf-8"
@@ -13,41 +12,88 @@
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; " \
     "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-#define FILES(X)                            \
-    X(index, html, HTML)                    \
-    X(page, css, "text/css; charset=utf-8") \
-    X(icon, svg, "image/svg+xml")           \
-    X(page, js, SCRIPT)                     \
-    X(requests, js, SCRIPT)                 \
-    X(elements, js, SCRIPT)                 \
-    X(json_text, js, SCRIPT)                \
-    X(times, js, SCRIPT)                    \
-    X(selection, js, SCRIPT)                \
-    X(timeline, js, SCRIPT)                 \
-    X(live, js, SCRIPT)                     \
-    X(members, js, SCRIPT)                  \
-    X(data_text, js, SCRIPT)                \
-    X(warnings, js, SCRIPT)                 \
-    X(task, js, SCRIPT)                     \
-    X(tally, js, SCRIPT)                    \
-    X(chart, js, SCRIPT)                    \
-    X(overview, js, SCRIPT)                 \
-    X(filters, js, SCRIPT)                  \
-    X(download, js, SCRIPT)                 \
-    X(view_events, js, SCRIPT)              \
-    X(view_event, js, SCRIPT)               \
-    X(view_streams, js, SCRIPT)             \
-    X(view_subscriptions, js, SCRIPT)       \
-    X(view_store, js, SCRIPT)
-
-#define DEFINE(name, suffix, type) HTTP_EMBED(sv_page_##name##_##suffix, "serve/page/" #name "." #suffix)
-#define ENTRY(name, suffix, type) {#name "." #suffix, type, sv_page_##name##_##suffix},
-
-FILES(DEFINE)
-
 static const struct {
-    const char *name, *type, *text;
-} files[] = {FILES(ENTRY)};
+    const char *name, *type;
+    const unsigned char *text;
+} files[] = {
+    /* clang-format off */
+    {"index.html", HTML, (const unsigned char[]){
+#embed "index.html" suffix(, 0)
+    }},
+    {"page.css", "text/css; charset=utf-8", (const unsigned char[]){
+#embed "page.css" suffix(, 0)
+    }},
+    {"icon.svg", "image/svg+xml", (const unsigned char[]){
+#embed "icon.svg" suffix(, 0)
+    }},
+    {"page.js", SCRIPT, (const unsigned char[]){
+#embed "page.js" suffix(, 0)
+    }},
+    {"requests.js", SCRIPT, (const unsigned char[]){
+#embed "requests.js" suffix(, 0)
+    }},
+    {"elements.js", SCRIPT, (const unsigned char[]){
+#embed "elements.js" suffix(, 0)
+    }},
+    {"json_text.js", SCRIPT, (const unsigned char[]){
+#embed "json_text.js" suffix(, 0)
+    }},
+    {"times.js", SCRIPT, (const unsigned char[]){
+#embed "times.js" suffix(, 0)
+    }},
+    {"selection.js", SCRIPT, (const unsigned char[]){
+#embed "selection.js" suffix(, 0)
+    }},
+    {"timeline.js", SCRIPT, (const unsigned char[]){
+#embed "timeline.js" suffix(, 0)
+    }},
+    {"live.js", SCRIPT, (const unsigned char[]){
+#embed "live.js" suffix(, 0)
+    }},
+    {"members.js", SCRIPT, (const unsigned char[]){
+#embed "members.js" suffix(, 0)
+    }},
+    {"data_text.js", SCRIPT, (const unsigned char[]){
+#embed "data_text.js" suffix(, 0)
+    }},
+    {"warnings.js", SCRIPT, (const unsigned char[]){
+#embed "warnings.js" suffix(, 0)
+    }},
+    {"task.js", SCRIPT, (const unsigned char[]){
+#embed "task.js" suffix(, 0)
+    }},
+    {"tally.js", SCRIPT, (const unsigned char[]){
+#embed "tally.js" suffix(, 0)
+    }},
+    {"chart.js", SCRIPT, (const unsigned char[]){
+#embed "chart.js" suffix(, 0)
+    }},
+    {"overview.js", SCRIPT, (const unsigned char[]){
+#embed "overview.js" suffix(, 0)
+    }},
+    {"filters.js", SCRIPT, (const unsigned char[]){
+#embed "filters.js" suffix(, 0)
+    }},
+    {"download.js", SCRIPT, (const unsigned char[]){
+#embed "download.js" suffix(, 0)
+    }},
+    {"view_events.js", SCRIPT, (const unsigned char[]){
+#embed "view_events.js" suffix(, 0)
+    }},
+    {"view_event.js", SCRIPT, (const unsigned char[]){
+#embed "view_event.js" suffix(, 0)
+    }},
+    {"view_streams.js", SCRIPT, (const unsigned char[]){
+#embed "view_streams.js" suffix(, 0)
+    }},
+    {"view_subscriptions.js", SCRIPT, (const unsigned char[]){
+#embed "view_subscriptions.js" suffix(, 0)
+    }},
+    {"view_store.js", SCRIPT, (const unsigned char[]){
+#embed "view_store.js" suffix(, 0)
+    }},
+    /* clang-format on */
+};
 
 static void send_file(struct http_request *r) {
     const char *name = r->names[0] ? r->names[0] : "index.html";
@@ -59,7 +105,7 @@ static void send_file(struct http_request *r) {
         sv_set_header(r, "Content-Security-Policy", POLICY);
         sv_set_header(r, "Cross-Origin-Opener-Policy", "same-origin");
         sv_set_header(r, "Referrer-Policy", "no-referrer");
-        es_buffer_add_string(&r->out, files[i].text);
+        es_buffer_add_string(&r->out, (const char *)files[i].text);
         return;
     }
     sv_problem(r, 404, ES_EXIT_USAGE, "%s: the page has no such file", name);

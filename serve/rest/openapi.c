@@ -23,11 +23,14 @@
 #include "format/text/json_path.h"
 #include "libcore/options/common_options.h"
 #include "serve/auth/rules.h"
-#include "serve/http/embed.h"
 #include "serve/http/server.h"
 
-HTTP_EMBED(sv_openapi_components, "serve/rest/openapi_components.json")
-HTTP_EMBED(sv_openapi_operations, "serve/rest/openapi_operations.json")
+static const char components[] = {
+#embed "openapi_components.json" suffix(, 0)
+};
+static const char operations[] = {
+#embed "openapi_operations.json" suffix(, 0)
+};
 
 #define BYTES "application/octet-stream"
 #define INTRODUCTION                                                                                              \
@@ -498,7 +501,7 @@ static void put_document(struct es_buffer *b, struct esdb_text entries) {
         if (route->id)
             put_path(b, route, entries);
     es_buffer_add_string(b, "},\n\"components\":");
-    add_file(b, sv_openapi_components);
+    add_file(b, components);
     if (!b->failed)
         b->len--; /* opens the object again */
     put_problems(b);
@@ -508,7 +511,7 @@ static void put_document(struct es_buffer *b, struct esdb_text entries) {
 void sv_openapi(struct http_request *r) {
     struct es_buffer entries = {0};
 
-    add_file(&entries, sv_openapi_operations);
+    add_file(&entries, operations);
     if (sv_check_buffer(r, &entries))
         put_document(&r->out, es_buffer_text(&entries));
     es_buffer_release(&entries);

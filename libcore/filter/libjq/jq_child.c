@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <signal.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 
@@ -459,8 +460,8 @@ static void set_options(struct es_jq *jq, const struct es_jq_options *o) {
         *to = *o;
     if (to->timeout_ms == 0)
         to->timeout_ms = 1000;
-    if (to->wait_ms == 0)
-        to->wait_ms = to->timeout_ms > UINT32_MAX / 20 ? UINT32_MAX : to->timeout_ms * 20;
+    if (to->wait_ms == 0 && ckd_mul(&to->wait_ms, to->timeout_ms, 20))
+        to->wait_ms = UINT32_MAX;
     if (to->wait_ms < 10000 && (!o || o->wait_ms == 0))
         to->wait_ms = 10000;
     if (to->memory_max == 0)
