@@ -88,7 +88,8 @@ static int run(enum action action, char **operands, int count) {
         signal(SIGPIPE, SIG_IGN);
         int status = visit_keys(cmd_crypt_destroy, operands, count);
         const bool gives_receipts = cmd_has("reason") && !cmd_has("dry-run");
-        visit_keys(gives_receipts ? cmd_crypt_receipt : cmd_crypt_list, operands, count);
+        /* This fails only for the subjects that the destruction has reported, or that --force --dry-run accepts. */
+        (void)visit_keys(gives_receipts ? cmd_crypt_receipt : cmd_crypt_list, operands, count);
         return status;
     }
     if (action == LIST)

@@ -188,7 +188,7 @@ int main(int argc, char **argv) {
     if (status != 0)
         return cmd_finish(status);
     if (request.action == VERIFY)
-        cmd_warn_if_stale(db);
+        (void)cmd_warn_if_stale(db); /* only the warning is wanted */
     int rc = request.action == PROVE ? cmd_wait_in_touch(db, &err) : 0;
     if (rc == 0)
         rc = read_files(db, &err);

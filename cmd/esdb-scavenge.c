@@ -287,10 +287,10 @@ static bool has_archives_without_policy(esdb *db) {
     struct archive_search s = {.db = db};
     esdb_archive *own;
 
-    (void)es_archive_policies_load(db, &s.policies, NULL); /* applying the plan reports a failure */
-    esdb_archive_places(db, NULL, stop_at_place, &s, NULL);
+    (void)es_archive_policies_load(db, &s.policies, NULL);        /* applying the plan reports a failure */
+    (void)esdb_archive_places(db, NULL, stop_at_place, &s, NULL); /* a failure only costs the hint */
     if (!s.has_found && esdb_archive_open(db, NULL, ESDB_READ, &own, NULL) == 0) {
-        esdb_archive_list(own, NULL, stop_at_key, &s, NULL);
+        (void)esdb_archive_list(own, NULL, stop_at_key, &s, NULL);
         esdb_archive_close(own);
     }
     es_archive_policies_release(&s.policies);

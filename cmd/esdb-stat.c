@@ -83,7 +83,7 @@ static int show_store(const struct request *r) {
     if (status == 0 && r->prometheus)
         status = cmd_stat_prometheus(r->file, &s);
     else if (r->prometheus && s.figures.log_fault.code != 0) /* or the last good metrics would stay in the file */
-        cmd_stat_prometheus(r->file, &s);
+        (void)cmd_stat_prometheus(r->file, &s);              /* the status is a failure already */
     else if (status == 0 && r->json)
         cmd_stat_json(&s);
     else if (status == 0)

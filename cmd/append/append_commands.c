@@ -82,7 +82,7 @@ static void answer_held(struct run *r) {
 
     if (rc == 0) {
         print_answers(r, r->held_count);
-        esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
+        (void)esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
     } else {
         es_buffer_clear(&r->answers);
         for (size_t i = 0; i < r->held_count; i++)

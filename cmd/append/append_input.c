@@ -450,7 +450,7 @@ int cmd_append(struct cmd_append *a, esdb *db) {
         es_import_sort(r.import, &(struct es_sorting){es_buffer_text(&a->sort_by), ES_SORT_MEMORY, show_merging});
     if (a->event.at) {
         if (esdb_import_put(r.import, a->event.at, a->event.len) == 0)
-            esdb_import_put(r.import, NULL, 0);
+            (void)esdb_import_put(r.import, NULL, 0); /* the import keeps its failure */
     } else {
         cmd_append_catch_signals();
         prepare(&r);

@@ -149,7 +149,7 @@ static struct esdb_text stripped(const char *json, char *room) {
     struct fmt_json_error err;
     struct fmt_json_value v;
 
-    fmt_json_scan(json, strlen(json), &v, &err);
+    (void)fmt_json_scan(json, strlen(json), &v, &err); /* it was validated as an option */
     return (struct esdb_text){room, fmt_json_strip(&v, room)};
 }
 

@@ -235,7 +235,7 @@ static int verify(esdb *db, esdb_archive *a, struct cmd_archive_request *r, char
     struct esdb_error err = {0};
     int rc = count == 0 ? es_archive_each_member(a, ES_LOCATION_FORMER, verify_member, &v, &err) : 0;
     for (int i = 0; i < count; i++)
-        verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0);
+        (void)verify_one(&v, keys[i], (struct esdb_text){0}, 0, 0); /* v.status has the result */
     if (rc < 0)
         return cmd_report(rc, &err);
     if (!v.has_any && (v.status = check_reached(a, NULL)) != 0)

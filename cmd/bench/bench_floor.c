@@ -69,7 +69,7 @@ static int floor_run(struct bench_process *p, void *state) {
                 return fail("lock", "floor");
             status = write_record(f, *end, plan->size);
             *end += plan->size;
-            lock(f->fd, F_UNLCK);
+            (void)lock(f->fd, F_UNLCK); /* a held lock would fail the next round */
         }
         p->latency[i] = es_monotonic_ns() - begin;
         p->events++;

@@ -173,7 +173,7 @@ int cmd_crypt_decrypt(struct esdb_text value, struct es_buffer *out, struct esdb
             continue;
         }
         es_buffer_add(out, done, (size_t)(part.at - done));
-        cmd_crypt_decrypt(part, out, err);
+        (void)cmd_crypt_decrypt(part, out, err); /* it always returns 0 */
         done = part.at + part.len;
     }
     es_buffer_add(out, done, (size_t)(value.at + value.len - done));

@@ -210,7 +210,7 @@ int cmd_link_list(esdb *db, const struct link_request *r) {
 int cmd_link_info(esdb *db, const struct link_request *r) {
     int status = 0;
 
-    cmd_warn_if_stale(db);
+    (void)cmd_warn_if_stale(db); /* only the warning is wanted */
     for (int i = 0; i < r->count; i++) {
         if (i > 0 && cmd_stdout()->terminal && !r->json && !r->skipped)
             cmd_out_text(cmd_stdout(), "\n");

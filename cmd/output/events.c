@@ -93,7 +93,7 @@ void cmd_print_for_people(void) {
     int i = FOR_PEOPLE;
 
     if (configured)
-        es_parse_choice(configured, ES_TERMINAL_OUTPUT_NAMES, &i, NULL); /* "auto" is none of them */
+        (void)es_parse_choice(configured, ES_TERMINAL_OUTPUT_NAMES, &i, NULL); /* "auto" is none of them */
     format = i;
     is_for_people = true;
 }

@@ -125,8 +125,9 @@ static void send_part(const struct cmd_connection *c, char type, struct esdb_tex
 
     es_packet_put_head(head, type, text.len);
     if (text.at) {
-        es_send_all(c->fd, head, sizeof head, UINT64_MAX);
-        es_send_all(c->fd, text.at, text.len, UINT64_MAX);
+        (void)es_send_all(c->fd, head, sizeof head,
+                          UINT64_MAX); /* a helper that has ended shows when its answer is read */
+        (void)es_send_all(c->fd, text.at, text.len, UINT64_MAX);
     }
 }
 
@@ -342,7 +343,7 @@ static int identify(struct cmd_connection *c, struct esdb_error *err) {
 unsigned cmd_token_generation(void) {
     struct esdb_error err;
 
-    cmd_credentials_refresh(&credentials, store_id, &err); /* the next request reports a failure */
+    (void)cmd_credentials_refresh(&credentials, store_id, &err); /* the next request reports a failure */
     return credentials.generation;
 }
 

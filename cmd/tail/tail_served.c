@@ -127,7 +127,7 @@ static void wait_for_call(struct serving *s) {
     bool was_told = s->state == CALLS_STOP;
     int timeout_ms = ES_CONSUMER_SLICE_MS;
 
-    es_follower_prepare_wait(s->f, false, &timeout_ms);
+    (void)es_follower_prepare_wait(s->f, false, &timeout_ms); /* the next call reports a failure */
     if (must_stop(s) == was_told)
         poll(fds, 2, timeout_ms > NAP_MS ? timeout_ms : NAP_MS);
     if (fds[1].revents != 0)

@@ -101,13 +101,15 @@ void es_combine_abandon(esdb *db) {
 
 int es_combine_clear(esdb *db, struct esdb_error *err) {
     struct stat st;
-    es_unlinkat(db->dir, FMT_OLD_REQUESTS_FILE);
-    if (db->settings.replicated) /* not used there */
-        es_unlinkat(db->dir, FMT_REQUESTS_FILE);
+    int rc = es_unlink_if_present(db->dir, FMT_OLD_REQUESTS_FILE);
+    if (rc == 0 && db->settings.replicated) /* not used there */
+        rc = es_unlink_if_present(db->dir, FMT_REQUESTS_FILE);
+    if (rc < 0)
+        return es_fail(err, rc, "%s: removing the file of waiting appends", db->path);
     if (db->settings.replicated || es_fstatat(db->dir, FMT_REQUESTS_FILE, &st) < 0)
         return 0;
     es_combine_leave(db);
-    int rc = es_lock_append(db, err);
+    rc = es_lock_append(db, err);
     if (rc < 0)
         return rc;
     struct es_requests q = {0};

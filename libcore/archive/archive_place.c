@@ -442,7 +442,7 @@ static int remove_file(esdb_archive *a, const char *key, struct esdb_error *err)
     int folder = open_key_folder(a, key, false, &name);
     rc = folder < 0 ? folder : es_unlinkat(folder, name);
     if (rc == 0 && a->target) /* what comes back there is deleted again, so it needs no sync */
-        es_unlinkat(folder, a->temporary);
+        (void)es_unlinkat(folder, a->temporary);
     else if (rc == 0)
         rc = es_fsync(folder);
     es_close(&folder);

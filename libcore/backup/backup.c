@@ -275,7 +275,7 @@ static int take_segment(struct backup *b, const char *file, uint64_t name) {
             es_count_segment(&b->from.r, how, s.size);
             return es_backup_add(&b->from, &s);
         }
-        es_unlinkat(b->log, file);
+        (void)es_unlinkat(b->log, file);
         if (tries == TRIES || (rc < 0 && same))
             return rc < 0 ? es_fail_at(b->err, rc, why.file, why.offset, "%s", why.text)
                           : fail(b, ESDB_EUNAVAILABLE, "a segment keeps being rewritten; try again");

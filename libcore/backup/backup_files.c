@@ -44,7 +44,7 @@ int es_take_file(const esdb *db, int from, const char *name, int to, bool copy, 
             rc = es_fsync(fd);
         es_close(&fd);
         if (rc < 0)
-            es_unlinkat(to, name);
+            (void)es_unlinkat(to, name);
     }
     es_close(&source);
     return rc;
@@ -81,7 +81,7 @@ int es_copy_segment(esdb *db, struct es_segment *seg, uint64_t size, int to, con
         rc = from < 0 ? copy_mapped(seg, fd, size) : es_copy_bytes(from, fd, size);
     if (rc < 0) {
         es_close(&fd);
-        es_unlinkat(to, name);
+        (void)es_unlinkat(to, name);
         return rc;
     }
     *out = fd;
@@ -272,7 +272,7 @@ void es_take_index(const esdb *db, int from, uint64_t segment, int to, bool copy
     char name[ES_NAME_SIZE];
     enum es_taken how;
     es_segment_name(segment, ES_NAME_INDEX, name);
-    es_take_file(db, from, name, to, copy, &how);
+    (void)es_take_file(db, from, name, to, copy, &how); /* a missing index is rebuilt */
 }
 
 struct tables {
@@ -287,12 +287,12 @@ static int take_table(void *context, const char *name) {
     uint64_t first, last;
     enum es_taken how;
     if (es_table_name_parse(name, &first, &last) && last < t->before)
-        es_take_file(t->db, t->db->tables, name, t->to, t->copy, &how);
+        (void)es_take_file(t->db, t->db->tables, name, t->to, t->copy, &how); /* a missing table is rebuilt */
     return 0;
 }
 
 void es_take_tables(const esdb *db, int to, uint64_t before, bool copy) {
     struct tables t = {db, to, before, copy};
     if (db->tables >= 0)
-        es_list_dir(db->tables, ".", take_table, &t);
+        (void)es_list_dir(db->tables, ".", take_table, &t); /* missing tables are rebuilt */
 }

@@ -99,6 +99,6 @@ void es_note_backup(const esdb *db, uint64_t began_us, uint64_t end_position, co
         r.archives.complete_position = 0;
     else if (!outcome->lacks_archives && !outcome->no_archive)
         r.archives.complete_position = end_position;
-    es_record_write(db, fd, &r);
+    (void)es_record_write(db, fd, &r); /* monitors then see the last backup before this one */
     es_close(&fd);
 }

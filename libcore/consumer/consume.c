@@ -94,7 +94,7 @@ static int arm(struct esdb_consumer *t, bool wanted) {
     if ((rc = es_pull_maintain(t, &timeout_ms)) != 0)
         return rc;
     if (wanted && t->at_end)
-        es_pull_watch(t);
+        (void)es_pull_watch(t); /* the timer wakes the caller too */
     else
         es_waker_rest(t->waker);
     set_timer(t, wanted && es_pull_is_scanning(t) ? 0 : timeout_ms);
@@ -152,7 +152,7 @@ int esdb_consumer_answer(esdb_consumer *t, uint64_t client, uint64_t position, e
 void esdb_consumer_lease(esdb_consumer *t, uint64_t client, uint64_t lease_ms) {
     for (struct es_delivery *d = t->flight.oldest; client && d; d = d->newer)
         if (d->client == client && lease_ms == 0)
-            es_pull_answer(t, d, ESDB_STOP, NULL);
+            (void)es_pull_answer(t, d, ESDB_STOP, NULL); /* giving an event back writes nothing */
         else if (d->client == client)
             es_in_flight_lease(&t->flight, d, lease_ms);
     set_timer(t, 0); /* other clients may get more now */

@@ -133,7 +133,7 @@ static int print_retry(void *context, const struct esdb_event *e) {
 
     if (es_consumer_stop_if_in_doubt(s->c, es_consumer_position(s->c)) != 0)
         return ESDB_EINCOMPLETE;
-    s->p->print(s->c->hooks.context, e); /* a failure shows when it is written out */
+    (void)s->p->print(s->c->hooks.context, e); /* a failure shows when it is written out */
     es_consumer_counts(s->c, e->stream_id)->retried++;
     if (s->c->group) { /* it is printed, so its partition can be released */
         es_group_retry(s->c, e->stream_id);

@@ -42,7 +42,7 @@ int es_answers_open(esdb *db, const char *name, struct es_answers **out, struct 
         *out = a;
         return 0;
     }
-    esdb_consumer_close(a->t, NULL);
+    (void)esdb_consumer_close(a->t, NULL); /* the first failure is the one to report */
     free(a);
     return rc;
 }

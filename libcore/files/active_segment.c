@@ -32,7 +32,7 @@ static int decompress_active(esdb *db, uint64_t name, struct esdb_error *err) {
         return es_fail(err, rc, "%s: reading a compressed segment", db->path);
     }
     a.header = s->header;
-    es_set_mode(db->active.fd, db->mode & 0444); /* restore the mode that it had before it was opened */
+    (void)es_set_mode(db->active.fd, db->mode & 0444); /* restore the mode that it had before it was opened */
     es_close(&db->active.fd);
     db->active = a;
     return 0;
@@ -108,8 +108,8 @@ void es_active_prefill(esdb *db, uint64_t from, uint64_t end) {
 }
 
 void es_active_seal(esdb *db, uint64_t end) {
-    es_ftruncate(db->active.fd, end);
-    es_set_mode(db->active.fd, db->mode & 0444);
+    (void)es_ftruncate(db->active.fd, end);            /* zeros at the end do no harm */
+    (void)es_set_mode(db->active.fd, db->mode & 0444); /* only the owner may change the mode */
 }
 
 static int fill_segment(void *context, int fd) {

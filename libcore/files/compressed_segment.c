@@ -263,7 +263,7 @@ const unsigned char *es_decompressed_need(void *context, size_t from, size_t to)
             drop_oldest(m);
         unsigned char *block = u->at + (size_t)i * s->block_size;
         if (!u->ascending)
-            es_claim_pages(block, s->block_size); /* only saves a fault for each page */
+            (void)es_claim_pages(block, s->block_size); /* only saves a fault for each page */
         es_compressed_block(u->from, m, i, block);
         u->used[i] = m->now;
         if (u->ascending)

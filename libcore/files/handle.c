@@ -16,7 +16,8 @@ static void adopt(const esdb *db, int fd, mode_t mode) {
     if (es_fstat(fd, &st) == 0 && (st.st_uid != db->uid || st.st_gid != db->gid))
         foreign = es_set_owner(fd, es_uid() == 0 ? db->uid : (uid_t)-1, db->gid) < 0 &&
                   (es_fstat(fd, &st) < 0 || st.st_gid != db->gid);
-    es_set_mode(fd, foreign ? mode & ~(mode_t)0070 : mode); /* regardless of the umask; no rights for a foreign group */
+    (void)es_set_mode(fd, foreign ? mode & ~(mode_t)0070
+                                  : mode); /* regardless of the umask; no rights for a foreign group */
 }
 
 void es_adopt_file(const esdb *db, int fd) {
@@ -44,10 +45,9 @@ int es_remove_abandoned(int dir, const char *temporary) {
         return 0;
     bool busy = fd >= 0 && (es_lock_directory(fd) == -EAGAIN || es_fstatat(dir, temporary, &named) < 0 ||
                             named.st_ino != own.st_ino);
-    if (!busy)
-        es_unlinkat(dir, temporary);
+    const int rc = busy ? ESDB_EUNAVAILABLE : es_unlink_if_present(dir, temporary);
     es_close(&fd);
-    return busy ? ESDB_EUNAVAILABLE : 0;
+    return rc;
 }
 
 /* Creates and locks a temporary file, so that no other process writes to it or removes it until it has its final
@@ -107,10 +107,10 @@ int es_make_folder(const esdb *db, const char *name, int *out) {
     if (rc == 0) { /* regardless of the umask */
         mode_t mode = st.st_mode & 07777;
         if (es_uid() == 0)
-            es_hand_over(fd, &st, &mode);
+            (void)es_hand_over(fd, &st, &mode); /* a failure leaves the folder closed to others */
         else
-            es_set_owner(fd, (uid_t)-1, st.st_gid);
-        es_set_directory_mode(fd, mode);
+            (void)es_set_owner(fd, (uid_t)-1, st.st_gid);
+        (void)es_set_directory_mode(fd, mode);
     }
     *out = fd;
     return 0;

@@ -408,7 +408,7 @@ static int exchange_slowly(const struct es_new_directory *n) {
         return rc;
     rc = es_renameat(n->parent, n->new_name, n->name);
     if (rc < 0) {
-        es_renameat(n->parent, n->old_name, n->name);
+        (void)es_renameat(n->parent, n->old_name, n->name); /* otherwise the next run puts it back */
         return rc;
     }
     return 0;
@@ -447,7 +447,7 @@ int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esd
     if (rc == 0)
         rc = put_in_place(n, replace);
     if (rc == 0 && before >= 0 && es_fsync(n->parent) == 0 && empty(n, before) == 0) /* else the next run does it */
-        remove_or_set_aside(n, same_directory(n->parent, n->new_name, before) ? n->new_name : n->old_name);
+        (void)remove_or_set_aside(n, same_directory(n->parent, n->new_name, before) ? n->new_name : n->old_name);
     es_close(&before);
     if (rc == -ENOTEMPTY || rc == -EEXIST || rc == -ENOTDIR)
         return es_fail(err, ESDB_EUSAGE, "%s: was created by another process in the meantime", n->path);
@@ -461,6 +461,6 @@ int es_new_directory_commit(struct es_new_directory *n, bool replace, struct esd
 
 void es_new_directory_abort(struct es_new_directory *n) {
     if (n->dir >= 0 && same_directory(n->parent, n->new_name, n->dir) && empty(n, n->dir) == 0)
-        remove_or_set_aside(n, n->new_name);
+        (void)remove_or_set_aside(n, n->new_name); /* otherwise the next run does it */
     release(n);
 }

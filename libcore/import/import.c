@@ -570,7 +570,7 @@ void es_import_end_file(esdb_import *i, bool is_complete) {
 
     g->scanned = 0;
     if (is_complete)
-        esdb_import_put(i, NULL, 0);
+        (void)esdb_import_put(i, NULL, 0); /* i->rc has the result */
     if (i->rc != 0 || !i->passed)
         return;
     es_framer_warn_early(&i->framer);

@@ -301,7 +301,7 @@ static void *run(void *context) {
     es_audience_swap(p->audience);
     while ((answer = take(p, &f)) >= 0) {
         if (answer == 0 && !d->any) {
-            esdb_catch_up(p->db, NULL);
+            (void)esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
             p->unindexed = false;
             continue;
         }
@@ -394,7 +394,7 @@ int es_pipeline_close(struct es_pipeline *p, struct esdb_import_result *out, str
     assert(p->count == 0 && p->queue_bytes == 0); /* the thread ends only when it has taken every frame */
     commit(p);
     if (p->db)
-        esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
+        (void)esdb_catch_up(p->db, NULL); /* on failure, the next append does it */
     es_sealer_stop(p->sealer);
     es_fitter_report(&p->fitter, p->o);
     es_fitter_release(&p->fitter);

@@ -31,7 +31,7 @@ static int remove_if_useless(void *context, const char *name) {
     const struct es_directory *d = context;
     uint64_t first, last;
     if (es_is_temporary_table(name) || (es_table_name_parse(name, &first, &last) && useless(d, first, last)))
-        es_unlinkat(d->dir, name);
+        (void)es_unlinkat(d->dir, name);
     return 0;
 }
 
@@ -227,7 +227,7 @@ static int merge_units(struct es_directory *d, size_t first_unit, mode_t mode, s
         char name[ES_TABLE_NAME_MAX];
         es_table_name(d, &covered[i], name);
         if (covered[i].is_table)
-            es_unlinkat(d->dir, name);
+            (void)es_unlinkat(d->dir, name);
     }
     return 0;
 }

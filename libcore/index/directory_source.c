@@ -149,5 +149,6 @@ void es_directory_tidy(esdb *db, uint64_t active) {
     if (db->tables < 0 || es_seams_behind(db) != 0 || es_directory_get(db, active, &d, NULL) < 0)
         return;
     const uint64_t *names = es_directory_sealed(d, &count);
-    es_directory_merge(db->tables, names, count, active, &source, db->mode & 0444, NULL);
+    (void)es_directory_merge(db->tables, names, count, active, &source, db->mode & 0444,
+                             NULL); /* unmerged tables only cost time */
 }

@@ -287,7 +287,7 @@ int es_live_create(esdb *db, uint64_t segment, uint64_t capacity, uint64_t key_c
         return -ENOMEM;
     es_segment_name(segment, ES_NAME_LIVE, name);
     snprintf(temporary, sizeof temporary, ".%s.tmp", name);
-    es_unlinkat(db->log, temporary);
+    (void)es_unlinkat(db->log, temporary);
     int fd = es_openat(db->log, temporary, O_RDWR | O_CREAT | O_EXCL, db->mode);
     if (fd < 0)
         return fd;

@@ -20,7 +20,7 @@ static int open_file(const esdb *db, uint64_t segment, int flags) {
 void es_zone_file_remove(const esdb *db, uint64_t segment) {
     char name[ES_NAME_SIZE];
     es_segment_name(segment, ES_NAME_ZONES, name);
-    es_unlinkat(db->log, name);
+    (void)es_unlinkat(db->log, name);
 }
 
 /* ---- reading ---- */

@@ -45,5 +45,5 @@ void es_live_discard(esdb *db, uint64_t segment) {
     es_segment_name(segment, ES_NAME_LIVE, name);
     if (es_live_serves(db, segment))
         es_live_retire(&db->live);
-    es_unlinkat(db->log, name);
+    (void)es_unlinkat(db->log, name);
 }

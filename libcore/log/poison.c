@@ -17,7 +17,7 @@ int es_poison(esdb *db, const char *what, int code, struct esdb_error *err) {
     int len = snprintf(text, sizeof text, "%s: %s (at %llu us since 1970)\n", what, es_strerror(-code),
                        (unsigned long long)es_clock_us());
     if (es_fstatat(db->dir, "poison", &st) == -ENOENT)
-        es_create_file(db, db->dir, "poison", text, (size_t)len); /* on a failing disk even this may fail */
+        (void)es_create_file(db, db->dir, "poison", text, (size_t)len); /* on a failing disk even this may fail */
     es_head_wake(db);
     return es_fail(err, ESDB_EPOISONED, "%s: I/O error: %s: %s; appends are refused until esdb-verify --repair",
                    db->path, what, es_strerror(-code));

@@ -266,7 +266,8 @@ static void revive(esdb *db) {
         uint64_t generation = es_head_valid(db) ? es_head_generation(db) : 0;
         es_unlock_append(db);
         if (good)
-            es_commit(db, tail.mark.index, generation, NULL);
+            (void)es_commit(db, tail.mark.index, generation,
+                            NULL); /* on failure, the reader keeps to what is durable */
     }
     db->flags = flags;
     db->lock_timeout_ms = timeout_ms;

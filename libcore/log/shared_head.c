@@ -113,7 +113,7 @@ int es_head_refresh(esdb *db, struct esdb_error *err) {
 void es_head_look_again(esdb *db) {
     if (!same_file(db)) {
         es_head_close(db);
-        es_head_open(db, NULL);
+        (void)es_head_open(db, NULL); /* a handle works without a head page */
     }
     adopt_boot_id(db);
 }

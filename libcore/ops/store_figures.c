@@ -125,7 +125,9 @@ int es_store_figures_take(esdb *db, struct es_store_figures *out, struct esdb_er
     if (rc != 0)
         return rc;
     es_check_log_files(db, &(struct es_log_files){0}, &f.log_fault);
-    es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){.db = db, .f = &f});
+    rc = es_list_dir(db->dir, ES_RECORD_FOLDER, add_backup, &(struct backup_search){.db = db, .f = &f});
+    if (rc < 0 && rc != -ENOENT)
+        return es_fail(err, rc, "%s/" ES_RECORD_FOLDER, db->path);
     *out = f;
     return 0;
 }

@@ -137,7 +137,7 @@ int es_mkdir(const char *path, mode_t mode) {
 
 void es_close(int *fd) {
     if (*fd >= 0)
-        es_os.close(*fd);
+        (void)es_os.close(*fd); /* files that matter were synced before */
     *fd = -1;
 }
 
@@ -240,6 +240,11 @@ int es_unlinkat(int dir, const char *path) {
     return result(es_os.unlinkat(dir, path));
 }
 
+int es_unlink_if_present(int dir, const char *path) {
+    const int rc = es_unlinkat(dir, path);
+    return rc == -ENOENT ? 0 : rc;
+}
+
 int es_mkdirat(int dir, const char *path, mode_t mode) {
     return result(es_os.mkdirat(dir, path, mode));
 }
@@ -305,7 +310,7 @@ int es_memory_file(const char *name) {
 
 void es_munmap(void *at, size_t len) {
     if (at)
-        es_os.munmap(at, len);
+        (void)es_os.munmap(at, len); /* it fails only for a wrong address */
 }
 
 /* Not stat(2): since Linux 6.13 whoever asks for times makes the next write to the file update them one by one, and a
@@ -518,7 +523,7 @@ int es_share_lock(int fd, uint64_t byte) {
 }
 
 void es_unlock(int fd, uint64_t byte) {
-    set_lock(fd, byte, F_UNLCK);
+    (void)set_lock(fd, byte, F_UNLCK); /* closing the file unlocks it too */
 }
 
 bool es_is_locked(int fd, uint64_t byte) {

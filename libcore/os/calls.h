@@ -46,25 +46,26 @@ void es_close(int *fd); /* closes and sets -1; -1 is fine */
 
 /* These retry after short transfers and EINTR. es_pread returns fewer bytes only at the end of the file. */
 ssize_t es_pread(int fd, void *buf, size_t len, uint64_t at);
-int es_pwrite(int fd, const void *buf, size_t len, uint64_t at);
+[[nodiscard]] int es_pwrite(int fd, const void *buf, size_t len, uint64_t at);
 int es_write_zeros(int fd, uint64_t at, uint64_t end);
 /* Copies the first `size` bytes of a file. -EIO: it is shorter. */
 int es_copy_bytes(int from, int to, uint64_t size);
 
 bool es_is_full(int rc); /* the result says that a disk is full, or that a quota is used up */
 
-int es_fdatasync(int fd);
-int es_fsync(int fd);
-int es_ftruncate(int fd, uint64_t size);
+[[nodiscard]] int es_fdatasync(int fd);
+[[nodiscard]] int es_fsync(int fd);
+[[nodiscard]] int es_ftruncate(int fd, uint64_t size);
 /* Allocates and makes the file at least at + len long; writes zeros where the file system cannot allocate. */
 int es_fallocate(int fd, uint64_t at, uint64_t len);
 /* For an empty file that processes are going to map and change: btrfs would need new space for each changed page, and raise SIGBUS
  * on a full disk although the file is allocated. Other file systems need nothing. */
 void es_write_in_place(int fd);
-int es_renameat(int dir, const char *from, const char *to);
-int es_unlinkat(int dir, const char *path);
+[[nodiscard]] int es_renameat(int dir, const char *from, const char *to);
+[[nodiscard]] int es_unlinkat(int dir, const char *path);
+[[nodiscard]] int es_unlink_if_present(int dir, const char *path); /* a file that does not exist is no failure */
 int es_mkdirat(int dir, const char *path, mode_t mode);
-int es_rmdirat(int dir, const char *path);                                 /* an empty directory */
+[[nodiscard]] int es_rmdirat(int dir, const char *path);                   /* an empty directory */
 int es_linkat(int from_dir, const char *from, int to_dir, const char *to); /* another name; links are not followed */
 /* Makes the empty file `to` a reflink copy of `from`. -EOPNOTSUPP, -EXDEV and others: not supported. */
 int es_clone(int from, int to);
@@ -131,9 +132,9 @@ void es_unlock(int fd, uint64_t byte);
 bool es_is_locked(int fd, uint64_t byte); /* by another open file; needs no right to write */
 
 /* Calls fn for each name in a directory. A non-zero result stops the listing and is returned. */
-int es_list_dir(int dir, const char *path, int (*fn)(void *context, const char *name), void *context);
-int es_list_all(int dir, const char *path, int (*fn)(void *context, const char *name),
-                void *context); /* hidden ones too */
+[[nodiscard]] int es_list_dir(int dir, const char *path, int (*fn)(void *context, const char *name), void *context);
+[[nodiscard]] int es_list_all(int dir, const char *path, int (*fn)(void *context, const char *name),
+                              void *context); /* hidden ones too */
 
 /* Local stream sockets. connect: `name` in `dir`, not blocking afterwards. The others continue until all is transferred, or the
  * deadline (es_monotonic_ms) has passed: -ETIMEDOUT. -EPIPE: the other end has closed. */

@@ -105,7 +105,7 @@ void es_process_release(struct es_process *p) {
     es_close(&p->fd);
     if (es_process_is_ours(p)) {
         kill_it(p);
-        es_process_wait(p, 0, &status);
+        (void)es_process_wait(p, 0, &status); /* it was killed, so its status says nothing */
     }
     p->pid = 0;
     es_close(&p->pidfd);

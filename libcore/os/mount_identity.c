@@ -47,7 +47,7 @@ static uint64_t search_device(const char *folder, dev_t device) {
     if (dir < 0)
         return 0;
     snprintf(search.number, sizeof search.number, "%u:%u\n", major(device), minor(device));
-    es_list_dir(dir, ".", compare_device, &search);
+    (void)es_list_dir(dir, ".", compare_device, &search); /* on failure, the identity is unknown */
     es_close(&dir);
     return search.identity;
 }

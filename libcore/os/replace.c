@@ -15,7 +15,7 @@ int es_replace(int dir, int fd, const char *temporary, const char *name, unsigne
     if (rc == 0)
         rc = es_renameat(dir, temporary, name);
     if (rc != 0)
-        es_unlinkat(dir, temporary);
+        (void)es_unlinkat(dir, temporary);
     if (rc != 0 || !(syncs & ES_SYNC_NAME))
         return rc;
     return dir == AT_FDCWD ? es_sync_parent(name) : es_fsync(dir);

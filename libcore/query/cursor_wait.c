@@ -118,7 +118,7 @@ int esdb_wait_position(esdb *db, uint64_t position, int timeout_ms, struct esdb_
         if (now >= deadline)
             return es_fail(err, ESDB_EUNAVAILABLE, "%s: position %llu does not exist yet; the next one is %llu",
                            db->path, (unsigned long long)position, (unsigned long long)v.end_position);
-        sleep_slice(db, head, wakeup, &every_commit, deadline - now);
+        (void)sleep_slice(db, head, wakeup, &every_commit, deadline - now); /* the loop looks again */
         if (es_time_to_look(db)) {
             es_head_look_again(db); /* the file may have been replaced */
             if ((rc = es_check_directory(db, err)) < 0)

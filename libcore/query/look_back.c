@@ -151,7 +151,7 @@ static void look_into_doubts(struct look_back *b) {
         esdb_query_init(&q);
         q.flags = ESDB_ALL;
         q.from_position = q.to_position = noted - 1;
-        es_each_event(b->db, &q, look_around, b, NULL);
+        (void)es_each_event(b->db, &q, look_around, b, NULL); /* a line that cannot be read is no evidence */
     }
 }
 

@@ -487,7 +487,8 @@ static int remove_segments(struct es_replica *r, uint64_t after, struct esdb_err
     for (; rc == 0 && count > 0 && names[count - 1] > after; count--) {
         char name[ES_NAME_SIZE];
         es_segment_name(names[count - 1], ES_NAME_INDEX, name);
-        es_unlinkat(r->db->log, name);
+        if ((rc = es_unlink_if_present(r->db->log, name)) < 0)
+            break;
         es_live_discard(r->db, names[count - 1]);
         es_zone_file_remove(r->db, names[count - 1]);
         es_segment_name(names[count - 1], ES_NAME_LOG, name);
@@ -502,7 +503,7 @@ static int remove_segments(struct es_replica *r, uint64_t after, struct esdb_err
 static void remove_indexes(esdb *db, uint64_t segment) {
     char name[ES_NAME_SIZE];
     es_segment_name(segment, ES_NAME_INDEX, name);
-    es_unlinkat(db->log, name);
+    (void)es_unlinkat(db->log, name);
     es_live_discard(db, segment);
     es_zone_file_remove(db, segment);
 }
@@ -597,7 +598,7 @@ int es_replica_abandon(struct es_replica *r, const struct fmt_mark *start, struc
     int rc = go_back_to(r, start, err);
     if (rc < 0)
         return rc;
-    es_set_mode(db->active.fd, db->mode | ES_MODE_ABANDONED); /* otherwise its readers report missing frames */
+    (void)es_set_mode(db->active.fd, db->mode | ES_MODE_ABANDONED); /* otherwise its readers report missing frames */
     es_active_close(db);
     remove_indexes(db, start->segment);
     return 0;

@@ -298,13 +298,13 @@ int es_part_cut(const esdb *db, int folder, int fd, uint64_t segment, const stru
 void es_part_remove(int folder, uint64_t segment) {
     char name[ES_NAME_SIZE];
     part_name(segment, name);
-    es_unlinkat(folder, name);
+    (void)es_unlinkat(folder, name);
 }
 
 static int remove_one(void *context, const char *name) {
     uint64_t segment;
     if (strlen(name) == 21 && strcmp(name + 16, ".part") == 0 && es_index_parse(name, &segment))
-        es_unlinkat(*(int *)context, name);
+        (void)es_unlinkat(*(int *)context, name);
     return 0;
 }
 
@@ -312,7 +312,7 @@ void es_part_remove_all(const esdb *db) {
     int folder = es_opendirat(db->dir, FOLDER);
     if (folder < 0)
         return;
-    es_list_all(db->dir, FOLDER, remove_one, &folder);
+    (void)es_list_all(db->dir, FOLDER, remove_one, &folder); /* the next start tries again */
     es_close(&folder);
-    es_rmdirat(db->dir, FOLDER);
+    (void)es_rmdirat(db->dir, FOLDER);
 }

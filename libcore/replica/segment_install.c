@@ -127,7 +127,7 @@ static int move_tail(struct es_replica *r, const struct es_fetched_part *p, stru
     if (rc < 0)
         return rc;
     if (before < p->segment && es_active_open(db, before, NULL) == 0)
-        es_set_mode(db->active.fd, db->mode & 0444); /* as es_next_segment does; the new one stays writable */
+        (void)es_set_mode(db->active.fd, db->mode & 0444); /* as es_next_segment does; the new one stays writable */
     r->tail = (struct es_tail){.mark = p->end, .term = p->term, .rolled = p->rolls};
     es_head_forget_tombstones(db);
     es_publish_appended(db, &r->tail.mark);

@@ -39,9 +39,9 @@
 #define COMPACT "compact\n" /* the contents of the marker, if that is owed too */
 
 int es_heal_open_copy(const esdb *db, struct esdb_error *err) {
-    es_unlinkat(db->dir, COPY);
+    (void)es_unlinkat(db->dir, COPY);
     int fd = es_openat(db->dir, COPY, O_RDWR | O_CREAT | O_EXCL, 0600);
-    es_unlinkat(db->dir, COPY);
+    (void)es_unlinkat(db->dir, COPY);
     return fd < 0 ? es_fail(err, fd, "%s/" COPY, db->path) : fd;
 }
 
@@ -157,7 +157,7 @@ static int remove_if_covering(void *context, const char *table) {
 static int remove_derived(const esdb *db, uint64_t name, struct esdb_error *err) {
     char index[ES_NAME_SIZE];
     es_segment_name(name, ES_NAME_INDEX, index);
-    es_unlinkat(db->log, index); /* otherwise rewritten_us shows that it is outdated */
+    (void)es_unlinkat(db->log, index); /* otherwise rewritten_us shows that it is outdated */
     int rc = es_list_dir(db->tables, ".", remove_if_covering, &(struct covering){db, name});
     if (rc == 0)
         rc = es_fsync(db->tables);
@@ -206,7 +206,7 @@ uint64_t es_heal_name_before(const esdb *db, uint64_t next) {
     struct last_name l = {.found = next};
     do {
         l = (struct last_name){.before = l.found};
-        es_list_dir(db->dir, "log", note_name, &l);
+        (void)es_list_dir(db->dir, "log", note_name, &l); /* on failure, none is known */
     } while (l.found != 0 && es_segment_is_covered(db, l.found));
     return l.found;
 }
@@ -348,7 +348,7 @@ static int replace(struct es_compaction *c, struct es_healing *h, uint64_t next,
     if (rc == 0)
         rc = es_rewrite_segment_from(c, h->fd, h->name, next, err);
     if (rc < 0 && h->aside[0] && is_in_place(c->db, h->name, &old)) /* each attempt would add one */
-        es_unlinkat(c->db->dir, h->aside);
+        (void)es_unlinkat(c->db->dir, h->aside);
     c->codec = NULL;
     return rc;
 }
@@ -509,7 +509,7 @@ static int finish(struct es_compaction *c, const uint64_t *names, size_t count, 
     }
     for (size_t i = 0; rc == 0 && i < count; i++) {
         marker_name(names[i], marker);
-        es_unlinkat(c->db->log, marker);
+        (void)es_unlinkat(c->db->log, marker);
     }
     end(c);
     return rc;

@@ -90,12 +90,12 @@ static void take_back(esdb *db) {
         return;
     es_segment_name(1, ES_NAME_LOG, name);
     if (db->log >= 0)
-        es_unlinkat(db->log, name);
-    es_rmdirat(db->dir, "log");
-    es_rmdirat(db->dir, "tables");
-    es_unlinkat(db->dir, "raft/state");
-    es_rmdirat(db->dir, "raft");
-    es_unlinkat(db->dir, "lock");
+        (void)es_unlinkat(db->log, name);
+    (void)es_rmdirat(db->dir, "log");
+    (void)es_rmdirat(db->dir, "tables");
+    (void)es_unlinkat(db->dir, "raft/state");
+    (void)es_rmdirat(db->dir, "raft");
+    (void)es_unlinkat(db->dir, "lock");
 }
 
 static int create_in(esdb *db, bool made, struct es_raft_state *state, struct esdb_error *err) {
@@ -154,7 +154,7 @@ int es_create(const char *path, const struct esdb_settings *settings, uint64_t i
         rc = create_in(db, made == 0, state, err);
     esdb_close(db);
     if (made == 0 && rc < 0)
-        es_rmdirat(AT_FDCWD, path); /* if it is empty */
+        (void)es_rmdirat(AT_FDCWD, path); /* if it is empty */
     return rc;
 }
 

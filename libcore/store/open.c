@@ -161,7 +161,7 @@ int es_open_lock(esdb *db, struct esdb_error *err) {
         if (fd >= 0)
             es_adopt_lock_file(db, fd);
     } else if (fd >= 0 && es_writers_only(st.st_mode) != st.st_mode) /* every process that can open it can lock it */
-        es_set_mode(fd, es_writers_only(st.st_mode) & 07777);
+        (void)es_set_mode(fd, es_writers_only(st.st_mode) & 07777);  /* only its owner can */
     if (fd < 0)
         return must || (fd != -EACCES && fd != -EPERM && fd != -EROFS) ? es_fail_open(err, fd, db->path, "lock") : 0;
     db->lock = fd;

@@ -438,7 +438,8 @@ static int check_segment(struct check *c, uint64_t name) {
         c->want_index = 0;
         return find(c, ESDB_FINDING_DAMAGE, path, err.offset, "%s", err.text);
     }
-    es_segment_grow(c->db, c->seg, NULL);
+    if ((rc = es_segment_grow(c->db, c->seg, c->err)) < 0)
+        return rc;
     if (c->active && es_head_valid(c->db)) { /* later bytes are just being written */
         if (c->visible.segment == name && c->visible.end_offset < c->seg->size)
             c->seg->size = c->visible.end_offset;
@@ -525,7 +526,7 @@ static int run(struct check *c, struct esdb_error *err) {
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < count; i++)
-        check_one(c, names[i], add_size);
+        (void)check_one(c, names[i], add_size); /* only for the sum of the sizes */
     if (count == 0 && c->visible.index > 0)
         rc = find(c, ESDB_FINDING_DAMAGE, "log", 0, "frames 1 to %llu are missing",
                   (unsigned long long)c->visible.index);

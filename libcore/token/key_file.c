@@ -66,7 +66,7 @@ static int create_in(int dir, const char *name, char did[ESDB_DID_SIZE]) {
     if (rc == 0)
         memcpy(did, made, sizeof made);
     else
-        es_unlinkat(dir, name);
+        (void)es_unlinkat(dir, name);
     return rc;
 }
 

@@ -85,7 +85,7 @@ void rd_survive_bad_pages(const char *store) {
     uint64_t newest = 0;
     int dir = es_open_directory(store);
     if (dir >= 0)
-        es_list_dir(dir, "log", note_newest, &newest);
+        (void)es_list_dir(dir, "log", note_newest, &newest); /* on failure, no segment is known to be sealed */
     es_close(&dir);
     limit = newest;
     if (page_size != 0)

@@ -230,9 +230,9 @@ static void examine_suspect(struct work *w, uint64_t frame) {
     bool lacks_first = count == 0 || names[0] != 1;
     free(names);
     if (lacks_first && w->limit > 1 && !find(w, 1))
-        examine(w, 1, &w->fast, &next);
+        (void)examine(w, 1, &w->fast, &next); /* it notes the damage that it finds */
     if (name < w->limit && !find(w, name))
-        examine(w, name, &w->fast, &next);
+        (void)examine(w, name, &w->fast, &next);
 }
 
 static void scrub_next(struct work *w) {

@@ -300,7 +300,7 @@ const char *rd_contacts_take(struct rd_members *m, const struct rd_message *in) 
         return "sent an invalid address book";
     if (m->host->log && theirs.supersedes == m->roster.incarnation) {
         /* so that it is refused at once when it starts again */
-        rd_roster_save(m->host->store, RD_BOOK_FILE, &theirs, NULL);
+        (void)rd_roster_save(m->host->store, RD_BOOK_FILE, &theirs, NULL);
         rd_stop(m->host, rd_fail_superseded(m, &theirs));
         return NULL;
     }

@@ -134,7 +134,7 @@ void rd_send_once(const struct rd_identity *self, const unsigned char store_id[1
         return;
     rd_handshake_start(&c.handshake, self, store_id, key);
     if (connect_to(&c, found, (int)timeout_ms) == 0 && shake_hands(&c) == 0)
-        send_message(&c, message);
+        (void)send_message(&c, message); /* no answer is awaited */
     rd_handshake_release(&c.handshake);
     es_close(&c.fd);
     freeaddrinfo(found);

@@ -54,8 +54,8 @@ static const char *note_path(const char *store, const char *note, char out[PATH_
 
 void rd_last_words_forget(const char *store) {
     char path[PATH_SIZE];
-    es_unlinkat(AT_FDCWD, note_path(store, ES_DIVERGED_NOTE, path));
-    es_unlinkat(AT_FDCWD, note_path(store, ES_ROLLED_BACK_NOTE, path));
+    (void)es_unlinkat(AT_FDCWD, note_path(store, ES_DIVERGED_NOTE, path));
+    (void)es_unlinkat(AT_FDCWD, note_path(store, ES_ROLLED_BACK_NOTE, path));
 }
 
 static void tell_peers(const struct rd_members *m) {
@@ -65,8 +65,8 @@ static void tell_peers(const struct rd_members *m) {
     for (size_t i = 0; i < m->book.count; i++) {
         const struct rd_node *node = &m->book.nodes[i];
         if (i != m->book.self && !node->removed && !node->passive)
-            rd_call(m->host->options->self, m->config->store_id, node->public_key, &node->address, request, CALL_MS,
-                    &reply);
+            (void)rd_call(m->host->options->self, m->config->store_id, node->public_key, &node->address, request,
+                          CALL_MS, &reply);
     }
 }
 
@@ -102,7 +102,7 @@ void rd_last_words_say(struct rd_members *m, int code) {
     if (m->stop_cause == RD_STOP_OTHER)
         return;
     note_path(host->store, causes[m->stop_cause].note, path);
-    rd_create_file(path, host->err->text, strlen(host->err->text), 0644);
+    (void)rd_create_file(path, host->err->text, strlen(host->err->text), 0644); /* the message is in the log too */
     esdb_telemetry_note(&about, ESDB_FIELDS(ES_WORD("kind", causes[m->stop_cause].word), ES_WORD("state", "begin")));
     tell_peers(m);
 }

@@ -74,7 +74,7 @@ static const char *take_from_member(struct rd_daemon *d, const struct rd_message
     case RD_TIME:
         return rd_wall_clocks_take(&d->requests.clocks, in);
     case RD_TRANSFER:
-        rd_transfer(&d->members, in->number);
+        (void)rd_transfer(&d->members, in->number); /* the node that asked sees who leads */
         return NULL;
     case RD_DISK:
         return rd_hand_over_take(&d->members, in);

@@ -91,7 +91,7 @@ static int check_space(struct rd_host *host) {
     char path[RD_OLD_STORE_SIZE];
     snprintf(path, sizeof path, "%s/.space", host->store);
     int rc = rd_create_file(path, filler, sizeof filler, 0600);
-    es_unlinkat(AT_FDCWD, path);
+    (void)es_unlinkat(AT_FDCWD, path);
     return rd_is_full(rc) ? es_fail(host->err, rc, "%s: not set aside", host->store) : 0;
 }
 

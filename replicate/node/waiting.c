@@ -86,7 +86,7 @@ void rd_waiting_open(struct rd_daemon *d) {
     char path[SOCKET_PATH_SIZE];
     if (snprintf(path, sizeof path, "%s/" ES_WAITING_SOCKET, d->host.store) >= (int)sizeof path)
         return;
-    es_unlinkat(AT_FDCWD, path); /* left by a daemon that died */
+    (void)es_unlinkat(AT_FDCWD, path); /* left by a daemon that died */
     uv_pipe_init(&d->host.loop, &d->waiting, 0);
     d->waiting.data = d;
     int rc = uv_pipe_bind(&d->waiting, path);

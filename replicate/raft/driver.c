@@ -243,7 +243,7 @@ int rep_settle(struct rep_driver *d) {
         confirm_membership(d);
         complete_snapshot(d);
         if (d->promoting)
-            rep_promote_due(d);
+            (void)rep_promote_due(d); /* the next step tries again */
     }
     rep_members_load(d);
     if (!d->stopped) {

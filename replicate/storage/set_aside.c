@@ -60,14 +60,14 @@ static void choose_suffix(const char *path, const char *before, char out[SUFFIX_
 
 static void remove_note(const char *path, const char *name) {
     char note[RD_OLD_STORE_SIZE];
-    es_unlinkat(AT_FDCWD, with_suffix(path, name, note));
+    (void)es_unlinkat(AT_FDCWD, with_suffix(path, name, note));
 }
 
 /* A note is a convenience: without it, as on a full disk, only this process knows where the old store is. */
 static void write_note(const char *path, const char *name, const char *suffix) {
     char note[RD_OLD_STORE_SIZE];
     remove_note(path, name);
-    rd_create_file(with_suffix(path, name, note), suffix, strlen(suffix), 0644);
+    (void)rd_create_file(with_suffix(path, name, note), suffix, strlen(suffix), 0644);
 }
 
 static void replace_early_note(const char *path, const char *early, const char *suffix) {
@@ -236,7 +236,7 @@ static void finish_note(const char *path, const char *early) {
     if (!read_note(path, early, suffix))
         return;
     if (es_fstatat(AT_FDCWD, with_suffix(path, suffix, file), &was) == 0 && !exists(AT_FDCWD, path))
-        rd_make_directory_like(with_suffix(path, "", file), &was);
+        (void)rd_make_directory_like(with_suffix(path, "", file), &was); /* opening the store reports a failure */
     replace_early_note(path, early, suffix);
 }
 

@@ -290,7 +290,8 @@ static int save(esdb *db, const struct ds_stream *s, struct esdb_error *err) {
         return rc;
     if ((rc = sv_ds_expect(b, s, err)) == 0 && (rc = sv_ds_add_record(b, s, err)) == 0 &&
         (rc = esdb_append(db, b, s->exists ? 0 : ESDB_USE_RESERVE, &receipt, err)) == 0)
-        esdb_wait_position(db, receipt.last_position, HTTP_LOCK_MS, NULL);
+        (void)esdb_wait_position(db, receipt.last_position, HTTP_LOCK_MS,
+                                 NULL); /* the append has succeeded in any case */
     esdb_batch_close(b);
     return rc;
 }

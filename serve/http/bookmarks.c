@@ -17,7 +17,7 @@ void sv_make_bookmark(esdb *db, uint64_t position, struct esdb_bookmark *out) {
     *out = (struct esdb_bookmark){.position = position};
     if (esdb_bookmark_make(db, position, out, NULL) == ESDB_ENOTFOUND &&
         esdb_wait_position(db, position - 1, BEHIND_MS, NULL) == 0)
-        esdb_bookmark_make(db, position, out, NULL);
+        (void)esdb_bookmark_make(db, position, out, NULL); /* on failure, it has only the position */
 }
 
 /* Parses what ids and tags begin with. Returns what follows, or NULL. */

@@ -170,7 +170,7 @@ static void commit_batch(struct http_request *r) {
         sv_counts.appends++;
         sv_counts.events += r->appended->receipt.count;
         if (r->appended->receipt.count >= IMPORT_EVENTS)
-            esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
+            (void)esdb_catch_up(r->db, NULL); /* on failure, the next append does it */
     }
     esdb_set_checking(r->db, x->next.flags & HTTP_CHECK_ALL); /* the step may look for the invalid events */
     x->next.kind = HTTP_DONE;

@@ -64,8 +64,9 @@ static void key_id(const struct http_request *r, uint64_t nth, char out[37]) {
     const struct appending *a = r->state;
     char name[37];
 
-    esdb_cloudevent_id(fmt_text(*sv_client(r) ? sv_client(r) : "local"), fmt_text(a->o.key), name, NULL);
-    esdb_source_id(fmt_text(name), 0, nth, out, NULL);
+    (void)esdb_cloudevent_id(fmt_text(*sv_client(r) ? sv_client(r) : "local"), fmt_text(a->o.key), name,
+                             NULL); /* both names are valid */
+    (void)esdb_source_id(fmt_text(name), 0, nth, out, NULL);
 }
 
 /* Answers with an error and returns false, unless the first request with this key had no further events. */

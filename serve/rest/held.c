@@ -28,7 +28,7 @@ static void release(struct held **link) {
     struct es_audience *previous = es_audience_swap(&nobody);
 
     *link = h->next;
-    es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
+    (void)es_answers_close(h->answers, NULL); /* every answer that was confirmed is durable already */
     esdb_selector_close(h->selector);
     es_buffer_release(&h->parked);
     esdb_close(h->db);

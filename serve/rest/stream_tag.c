@@ -63,10 +63,12 @@ bool sv_tag_stream(struct http_request *r, const struct esdb_stream_info *info, 
 
     if (!sv_check_read_match(r, (int64_t)info->last_version))
         return false;
-    esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
+    const int rc = esdb_stream_info(r->db, fmt_name_join(name, FMT_META_PREFIX, fmt_text(r->names[0])), &meta, NULL);
+    const bool lacks_meta = rc != 0 && rc != ESDB_ENOTFOUND;
     changed = meta.last_position > info->last_position ? meta.last_position : info->last_position;
     is_known = set_headers(r, info->last_version, changed + 1, sv_hash(HTTP_HASH_START, numbers, sizeof numbers));
-    if (can_change(r) || reads_archives || r->audience.is_strict) /* a doubt shows only when the events are read */
+    /* Under strict, a doubt shows only when the events are read. */
+    if (can_change(r) || reads_archives || lacks_meta || r->audience.is_strict)
         forbid_caching(r);
     else if (is_known)
         r->status = 304;

@@ -97,7 +97,7 @@ add_compiler() {
     for pair in '__clang_major__ 15:GCC 15' '21 4:clang 21' ':not installed'; do
         add_compiler "${pair%:*}"
         for goal in all demo check install; do
-            run -2 plan CC="$PWD/prefix/cc" "$goal"
+            run -2 plan --no-print-directory CC="$PWD/prefix/cc" "$goal"
             assert_output --regexp "^Makefile:[0-9]+: \*\*\* esdb needs GCC 16 or newer, but $PWD/prefix/cc is ${pair#*:}; .*install-gcc.*Stop\.\$"
             assert_equal "${#lines[@]}" 1
         done

@@ -177,6 +177,17 @@ load counted
     run ! grep -rq SECRET s
 }
 
+@test "a compaction that cannot remove such a file fails" {
+    put a 1 1500
+    for file in log/.0000000000000001.log.tmp log/0000000000000001.idx.123.tmp; do
+        mkdir "s/$file" # no file system unlinks a directory
+        run -1 esdb-scavenge -q
+        assert_output --partial 'removing the temporary files of an interrupted run: Is a directory'
+        rmdir "s/$file"
+    done
+    assert_silent esdb-scavenge -q
+}
+
 @test "a projection of a link keeps nothing that was erased" {
     put a 1 3
     secret a

@@ -135,3 +135,10 @@ stat_of() {
     run -0 esdb-stat -S old
     assert_line --regexp '^first event +unknown$'
 }
+
+@test "records of backups that cannot be listed are a failure, not a store without backups" {
+    new_store listed
+    touch listed/backup-state
+    run -1 esdb-stat
+    assert_output --partial 'backup-state: Not a directory'
+}

@@ -190,7 +190,7 @@ static int attach(struct es_backup_follower *f, esdb *db, struct esdb_error *err
         return rc;
     rc = es_target_list(f->s.target, false, &f->all, err);
     if (rc < 0) {
-        save_record(f, db, false, NULL); /* monitors must also see a target that has never worked */
+        (void)save_record(f, db, false, NULL); /* monitors must also see a target that has never worked */
         return rc;
     }
     *last = (struct es_object){.store = fmt_checksum(db->settings.user.store_id, sizeof db->settings.user.store_id),

@@ -139,7 +139,7 @@ static int get_all(struct job *j, struct esdb_error *err) {
 static void make_folders_of(int dir, char *path) {
     for (char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        es_mkdirat(dir, path, 0700);
+        (void)es_mkdirat(dir, path, 0700);
         *slash = '/';
     }
 }

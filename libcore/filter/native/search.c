@@ -192,7 +192,7 @@ bool es_search_decode(const struct es_search *s, struct esdb_text data, bool is_
                       struct esdb_text *subject) {
     *subject = (struct esdb_text){room, 0};
     if (is_base64)
-        fmt_base64_decode(data.at, data.len, room, &subject->len, NULL);
+        (void)fmt_base64_decode(data.at, data.len, room, &subject->len, NULL); /* esdb has encoded it */
     else
         *subject = es_search_subject(s, data, room, ES_SUBJECT_ROOM(data.len));
     return fmt_utf8_valid(subject->at, subject->len, NULL);
