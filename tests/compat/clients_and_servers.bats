@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154 # stderr is set by run
-# Clients of 1.5.0 work with today's server, and today's clients with a server of 1.5.0.
+# Clients of 2.0.0 work with today's server, and today's clients with a server of 2.0.0.
 load ../lib/load
 load ../lib/http
 
@@ -62,12 +62,12 @@ work_together() {
     lose_a_batch "$1"
 }
 
-@test "clients of 1.5.0 work with today's server" {
-    needs_release 1.5.0 esdb-append esdb-read esdb-tail esdb-snapshot esdb-http
+@test "clients of 2.0.0 work with today's server" {
+    needs_release 2.0.0 esdb-append esdb-read esdb-tail esdb-snapshot esdb-http
     work_together "$PATH" "$OLD:$PATH"
 }
 
-@test "today's clients work with a server of 1.5.0" {
-    needs_release 1.5.0 esdb-httpd esdb-read esdb-tail esdb-snapshot
+@test "today's clients work with a server of 2.0.0" {
+    needs_release 2.0.0 esdb-httpd esdb-read esdb-tail esdb-snapshot
     work_together "$OLD:$PATH" "$PATH"
 }

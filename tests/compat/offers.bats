@@ -11,8 +11,7 @@ without_help_texts() {
 @test "no option, route or parameter of the last release is missing or changed, and the server passes on the same ones" {
     start_server
     python3 "$BATS_TEST_DIRNAME/offers.py" "$URL" | without_help_texts >now
-    # The changelog has the step for --upgrade.
-    without_help_texts <"$BATS_TEST_DIRNAME/1.5.0/offers.txt" | grep -v -P '\tesdb-scavenge\t+(--)?upgrade\t' >released
+    without_help_texts <"$BATS_TEST_DIRNAME/2.0.0/offers.txt" >released
     [ -e "$BUILD_DIR/bin/esdb-raftd" ] || sed -i '/^option\tesdb-raftd\t/d' released # the build left it out
     run -1 grep -vxFf now released
     assert_output ''

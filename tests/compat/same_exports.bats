@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# esdb-read prints the same tables and messages, and has the same status, as 1.5.0, which is built from git.
+# esdb-read prints the same tables and messages, and has the same status, as 2.0.0, which is built from git.
 load ../lib/load
 load ../lib/http
 
@@ -7,7 +7,7 @@ NAMED='version,data.b,data.a,data.nested.a,data.list[0],data."a.b",data.é,data.
 
 # The store is large enough for threads to read most of it, and its last event brings a column.
 setup() {
-    needs_release 1.5.0 esdb-read
+    needs_release 2.0.0 esdb-read
     esdb_setup
     new_store store --durability none --segment-size 3M 2>/dev/null
     python3 "$REPO/tests/compat/export_events.py" 12000 "$SEED" >input
@@ -29,7 +29,7 @@ same() {
     done
 }
 
-@test "1.5.0: named fields are the same in CSV, TSV and JSON" {
+@test "2.0.0: named fields are the same in CSV, TSV and JSON" {
     same 0 --all --output csv
     same 0 s --fields "$NAMED" --output csv
     same 0 --all --fields "$NAMED" --output tsv --exact
@@ -39,7 +39,7 @@ same() {
     same 0 --all --fields data.a --color=always
 }
 
-@test "1.5.0: the columns of data[] are the same" {
+@test "2.0.0: the columns of data[] are the same" {
     same 0 --all --fields 'data[]' --output csv
     assert_regex "$(grep -a -m 1 late printed | tr -d '\0')" ',data\.late$'
     same 0 s -r --fields 'data[],metadata[]' --output tsv --exact
@@ -50,21 +50,21 @@ same() {
     same 0 --all --fields 'data[]' --output csv
 }
 
-@test "1.5.0: logged times are the same, also where a line inherits its time" {
+@test "2.0.0: logged times are the same, also where a line inherits its time" {
     seq 20000 | awk '{ if ($1 % 3) printf "2026-03-01T10:%02d:%02dZ ", $1 / 600, $1 / 10 % 60; print "some text" }' |
         esdb-append -q log --lines -t Line
     same 0 log --log-time .data --fields time,data --output csv
     same 0 log --log-time .data --fields time,data
 }
 
-@test "1.5.0: a table by address is the same" {
+@test "2.0.0: a table by address is the same" {
     start_server
     "$OLD/esdb-read" s --fields 'time,data.a,data[]' --output csv >expected
     esdb-read -S "$URL" s --fields 'time,data.a,data[]' --output csv >printed
     cmp printed expected
 }
 
-@test "1.5.0: rows that are too long or too wide for the threads are the same" {
+@test "2.0.0: rows that are too long or too wide for the threads are the same" {
     jq -nc '{event_type: "T", data: {a: ("\"x" * 300000)}}' | esdb-append -q s
     same 0 s --fields "data,data[],$NAMED" --output csv
     same 0 s --fields "data,$NAMED"
@@ -72,7 +72,7 @@ same() {
     same 0 s --fields 'data[]' --output csv
 }
 
-@test "1.5.0: exports fail in the same way" {
+@test "2.0.0: exports fail in the same way" {
     same 4 s absent --fields 'data[]' --output csv
     same 2 s --fields 'data[]'
     same 2 s --fields 'version[]' --output csv

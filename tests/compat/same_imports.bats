@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
-# An import gives the same events, messages and status as with 1.5.0, which is built from git. The input comes from
+# An import gives the same events, messages and status as with 2.0.0, which is built from git. The input comes from
 # odd_input.py and $SEED: it has invalid lines, repeated keys, escapes in keys and values, nesting and white space.
 load ../lib/load
 
 setup() {
-    needs_release 1.5.0 esdb-append
+    needs_release 2.0.0 esdb-append
     esdb_setup
     fields=stream_id,version,event_type,data,metadata,data_content_type
 }
@@ -27,26 +27,24 @@ agrees() {
     for action in stop skip; do
         outcome "$OLD/esdb-append" --on-error "$action" "$@" >old
         outcome esdb-append --on-error "$action" "$@" >new
-        # This version adds where an invalid event begins.
-        LC_ALL=C sed '/^esdb-append: /s/; the event that begins on line [0-9]* may have been cut off$//' new >comparable
-        diff -a old comparable
+        diff -a old new
     done
     [ "$(grep -ac '^{' new)" -ge 20 ]
     grep -aq '^esdb-append: .*line [0-9]' new
 }
 
-@test "1.5.0: events are imported in the same way" {
+@test "2.0.0: events are imported in the same way" {
     make_input events
     agrees s
     agrees s --ignore-unknown -t Other -m origin=test
 }
 
-@test "1.5.0: lines of JSON are imported in the same way" {
+@test "2.0.0: lines of JSON are imported in the same way" {
     make_input values
     agrees s -t Seen --lines --content-type application/json
 }
 
-@test "1.5.0: --json stores valid values as --lines did" {
+@test "2.0.0: --json stores valid values as --lines did" {
     make_input values
     # Keep the valid lines, except arrays, which --json would take for lists of values.
     outcome "$OLD/esdb-append" s -t Seen --lines --content-type application/json --on-error skip >old
@@ -59,7 +57,7 @@ agrees() {
     [ "$(grep -c '^{' new)" -ge 500 ]
 }
 
-@test "1.5.0: maps move the same members" {
+@test "2.0.0: maps move the same members" {
     make_input objects
     agrees s --map event_type=.kind
     agrees s -t Other --map event_type=.a.b --map metadata.first=.b.a --map metadata.second=.b.b
@@ -69,14 +67,14 @@ agrees() {
     agrees --map 'stream_id=s-{.kind}' --map 'event_type={.a}-{.id}' --map metadata.id=.id
 }
 
-@test "1.5.0: maps whose paths overlap leave the same data" {
+@test "2.0.0: maps whose paths overlap leave the same data" {
     make_input objects
     agrees s --map event_type=.kind --map metadata.kind=.kind
     agrees s -t Seen --map metadata.outer=.a --map metadata.inner=.a.b
     agrees s -t Seen --map metadata.inner=.a.b --map metadata.id=.id --map metadata.outer=.a
 }
 
-@test "1.5.0: maps give the same times and ids" {
+@test "2.0.0: maps give the same times and ids" {
     make_input objects
     agrees s --map event_type=.kind --sort=.time
     fields+=,epoch_us
@@ -85,7 +83,7 @@ agrees() {
     agrees s -t Seen --map epoch_us=.time --map 'event_id=id-{.id}'
 }
 
-@test "1.5.0: tables are imported in the same way" {
+@test "2.0.0: tables are imported in the same way" {
     make_input csv
     agrees s -t Row --csv --text a
     agrees s -t Row --csv --exact

@@ -61,7 +61,7 @@ setup() {
 }
 
 @test "today's esdb.h keeps every structure, number and function of the last release" {
-    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/1.5.0/esdb.h" >released
+    python3 "$REPO/tests/lib/interface.py" "$REPO/tests/compat/2.0.0/esdb.h" >released
     python3 "$REPO/tests/lib/interface.py" "$REPO/libcore/esdb.h" >today
     [ "$(lines_of released)" -gt 500 ]
     run grep -v -x -F -f today released
@@ -101,7 +101,7 @@ int main(void) {
     return rc != 0;
 }
 END
-    gcc -include "$REPO/tests/compat/1.5.0/esdb.h" program.c -o program "$BUILD_DIR/libesdb.so"
+    gcc -include "$REPO/tests/compat/2.0.0/esdb.h" program.c -o program "$BUILD_DIR/libesdb.so"
     LD_LIBRARY_PATH=$BUILD_DIR run -0 ./program
     assert_output '{"n":1} 1'
 }

@@ -25,8 +25,9 @@ struct esdb_snapshot {
 ESDB_API void esdb_snapshot_release(struct esdb_snapshot *s);
 
 /* Saves a snapshot. ESDB_ENOTFOUND: no such stream; ESDB_ECONFLICT: the stream has not reached the version, or the
- * version was deleted; ESDB_EINVALID: the state is too large; ESDB_EUNAVAILABLE: too much contention; other errors as
- * for esdb_append(). out may be NULL; its list of streams is empty. */
+ * version was deleted; ESDB_EINVALID: the state is too large; ESDB_EINCOMPLETE: it would replace the only copy of a
+ * fold's state, which the metadata {"kind":"program"} avoid; ESDB_EUNAVAILABLE: too much contention; other errors as for
+ * esdb_append(). out may be NULL; its list of streams is empty. */
 ESDB_API int esdb_snapshot_save(esdb *db, struct esdb_text stream_id, const struct esdb_new_snapshot *s,
                                 struct esdb_receipt *out, struct esdb_error *err);
 
