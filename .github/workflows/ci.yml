@@ -18,12 +18,12 @@ jobs:
       options: --init
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: make precheck WERROR=1 CFLAGS=-g0
@@ -42,17 +42,17 @@ jobs:
       options: --init --privileged
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # tests/compat builds a released version
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: .ci/run ${{ matrix.part }}
 
-  # The README's commands with the compilers of Debian.
+  # The README's commands on Debian, with GCC 16 from conda-forge.
   debian:
     needs: precheck
     runs-on: ubuntu-latest
@@ -66,11 +66,13 @@ jobs:
       options: --init --privileged
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v3
+      - run: scripts/install-gcc /usr/local
       - run: make demo
       - run: make check
 
@@ -81,8 +83,10 @@ jobs:
     timeout-minutes: 45
     steps:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends libraft-dev
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+      - run: scripts/install-gcc "$HOME/gcc" && echo "$HOME/gcc/bin" >>"$GITHUB_PATH"
       - run: make demo
       - run: make check

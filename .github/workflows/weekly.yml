@@ -24,7 +24,7 @@ jobs:
       options: --init --privileged
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # tests/compat builds a released version
           persist-credentials: false

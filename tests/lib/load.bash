@@ -228,9 +228,10 @@ needs_built() {
 }
 
 # needs_release VERSION PROGRAM…: compiles these programs of an earlier release, and sets OLD to their directory. Skips the test
-# if this machine lacks their libraries, or this clone that commit.
+# if this machine lacks their libraries, or this clone that commit, or if RELEASES is set and does not name the version.
 needs_release() {
     local status=0
+    [[ " ${RELEASES:-$1} " == *" $1 "* ]] || skip "this run does not compile version $1"
     needs_built "${@:2}"
     OLD=$("$REPO/tests/compat/released" "$@") || status=$?
     [ "$status" -ne 77 ] || skip 'needs the history of the repository'
