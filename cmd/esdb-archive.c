@@ -16,6 +16,8 @@ static const struct es_option options[] = {
      .other_names = "--older-than"},
     {0, "dry-run", NULL, "delete --before: only list the archives", .actions = "delete"},
     {0, "no-require-snapshot", NULL, "delete: also the archives that a saved state needs", .actions = "delete"},
+    {0, "ignore-subscriptions", NULL, "delete: also those that a subscription or link has not processed yet",
+     .actions = "delete"},
     {0, "json", NULL, .help = "print JSON objects, one per line, even on a terminal"},
     {0},
 };
@@ -145,6 +147,7 @@ static void check(struct cmd_archive_request *r, struct cmd_args *args) {
     if (r->dry_run)
         cmd_usage_error("--dry-run needs --before");
     cmd_refuse_both("lost", "no-require-snapshot");
+    cmd_refuse_both("lost", "ignore-subscriptions");
     if (r->json && (r->action == EXISTS || r->action == DELETE))
         cmd_usage_error("--json cannot be used with %s", name);
     cmd_refuse_both("json", "output");
@@ -179,7 +182,8 @@ int main(int argc, char **argv) {
         .erasures = cmd_text("erasures"),
         .before = cmd_text("before"),
         .dry_run = cmd_has("dry-run"),
-        .gives_up_states = cmd_has("no-require-snapshot"),
+        .consent = {.without_snapshot = cmd_has("no-require-snapshot"),
+                    .ignore_subscriptions = cmd_has("ignore-subscriptions")},
         .new_times = cmd_has("new-times"),
         .quiet = cmd_has("quiet"),
         .json = cmd_has("json"),

@@ -158,6 +158,7 @@ int main(int argc, char **argv) {
         cmd_message("cannot initialize libsodium");
         return cmd_finish(ES_EXIT_UNAVAILABLE);
     }
+    o.archive = cmd_configured_archive();
     cmd_pass_on_configured_archive();
     cmd_config_hide_from_children(); /* requests must not depend on this host's defaults */
     cmd_watch_memory();

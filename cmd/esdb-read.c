@@ -32,6 +32,7 @@
 #include "libcore/ops/reader_checks.h"
 #include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
+#include "libcore/query/hidden.h"
 
 static const struct cmd_tool tool = {
     .name = "esdb-read",
@@ -96,9 +97,8 @@ static const struct cmd_tool tool = {
         "For a name with spaces or signs, leave out the first dot: --count-by 'data.Payment Kind'\n"
         "Keys, statistics and --top-by may be jq expressions: --count-by 'day,.data | split(\" \")[8]'\n"
         "\n"
-        "Archived events are included. The exit status is 9 if an archive is away, or if --since, --from or "
-        "--versions\n"
-        "reaches events that retention has destroyed.\n"
+        "Archived events are included. The exit status is 9 if an archive is away, or if the range begins or ends\n"
+        "among events that retention has destroyed. A sum also needs them if its stream has had snapshots.\n"
         "The exit status is 4 if a stream does not exist, but 0 if a range or filter matches nothing.\n"
         "Events on which --select fails are counted on stderr, and the exit status is 8.\n"
         "Damaged parts of the log are reported and skipped, and the exit status is 5.\n"
@@ -117,7 +117,6 @@ struct answer {
     bool count_only, any, exit_status;
     bool ranks_events; /* --top without groups */
     bool no_pager;
-    struct cmd_sources sources;
     struct cmd_arrangement arrangement;
     esdb_tally *tally; /* --count-by and statistics; owned */
     struct cmd_progress progress;
@@ -126,6 +125,7 @@ struct answer {
     bool explains, explains_in_json;
     unsigned threads; /* 0: the default */
     uint64_t count, last_position, begin_us;
+    int past_status;                    /* of the check that --as-of lacks no events */
     bool is_cut;                        /* the limit of an order by time has left events out */
     struct es_scan_transform transform; /* what the threads do for --jq */
 };
@@ -248,7 +248,6 @@ static void parse(struct esdb_query *q, struct answer *a, struct cmd_args *args)
         q->limit = 1;
     check_order(q, a);
     check_context(a);
-    a->sources.purpose.only_counts = a->any || a->count_only;
     cmd_print_for_people();
     cmd_select(q, args->operands, args->count);
     if (a->tally)
@@ -304,8 +303,8 @@ static void explain(const struct answer *a, const esdb_cursor *cursor) {
     cmd_message("segments: %" PRIu64 " read, %" PRIu64 " skipped", x.segments_read, x.segments - x.segments_read);
     if (zones > 0)
         cmd_message("zones: %" PRIu64 " of %" PRIu64 " skipped", zones_skipped, zones);
-    if (a->sources.archive)
-        cmd_message("archives: read too, but not counted here; " CMD_LEAVE_OUT_ARCHIVES);
+    if (es_cursor_merged(cursor))
+        cmd_message("archives: read too, but only their matches are counted here; " CMD_LEAVE_OUT_ARCHIVES);
     cmd_message("events: %" PRIu64 " looked at, %" PRIu64 " matched, %.1f ms", x.events_read, x.events,
                 (double)us / 1000);
 }
@@ -320,17 +319,18 @@ static void begin_progress(esdb *db, struct esdb_query *q, struct answer *a) {
         a->end = q->to_position + 1;
 }
 
-static void show_progress(struct answer *a, const struct esdb_query *q, const struct cmd_cursors *c) {
+static void show_progress(struct answer *a, const struct esdb_query *q, const esdb_cursor *c) {
+    const esdb_archive_cursor *merged = es_cursor_merged(c);
     uint64_t position;
     struct stat st;
 
     a->progress_due = a->count + PROGRESS_EVENTS;
     if (a->count > 0 && !is_silent(a) && (fstat(STDOUT_FILENO, &st) != 0 || !S_ISREG(st.st_mode)))
         return;
-    if (!c->merged && q->flags & ESDB_REVERSE)
+    if (!merged && q->flags & ESDB_REVERSE)
         return;
-    if (!c->merged || !es_archive_cursor_position(c->merged, &position))
-        position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(c->stored);
+    if (!merged || !es_archive_cursor_position(merged, &position))
+        position = q->flags & ESDB_REVERSE ? q->from_position : esdb_cursor_position(c);
     cmd_progress_of_read(&a->progress, q, position, a->end);
 }
 
@@ -359,14 +359,14 @@ static void take_first_event(esdb *db, const struct esdb_query *q, struct answer
 
 /* Returns what threads have made of the event; len 0: nothing. */
 static struct esdb_text find_prepared(const struct cmd_reading *r, const struct esdb_event *e) {
-    const struct cmd_cursors *c = &r->cursors;
+    const esdb_archive_cursor *merged = es_cursor_merged(r->cursor);
 
     if (cmd_reading_holds_back(r))
         return (struct esdb_text){0};
 
-    const struct esdb_text archived = c->merged ? es_archive_cursor_prepared(c->merged, e) : (struct esdb_text){0};
+    const struct esdb_text archived = merged ? es_archive_cursor_prepared(merged, e) : (struct esdb_text){0};
 
-    return archived.len > 0 ? archived : es_cursor_prepared(c->stored, e);
+    return archived.len > 0 ? archived : es_cursor_prepared(r->cursor, e);
 }
 
 static int take_event(struct answer *a, struct cmd_reading *r, const struct esdb_event *e, struct esdb_error *err) {
@@ -375,10 +375,10 @@ static int take_event(struct answer *a, struct cmd_reading *r, const struct esdb
     a->last_position = e->position;
     a->count++;
     if (a->tally) {
-        const bool may_count_ahead = !r->cursors.merged && !cmd_reading_holds_back(r);
+        const bool may_count_ahead = !cmd_reading_holds_back(r);
         int rc = cmd_count_by_add(a->tally, e, prepared, err);
 
-        return rc == 0 && may_count_ahead ? es_cursor_count_ahead(r->cursors.stored, e, a->tally, &a->count, err) : rc;
+        return rc == 0 && may_count_ahead ? es_cursor_count_ahead(r->cursor, e, a->tally, &a->count, err) : rc;
     }
     if (a->ranks_events)
         return cmd_top_events_add(e, err);
@@ -393,13 +393,12 @@ static int take_event(struct answer *a, struct cmd_reading *r, const struct esdb
     return 0;
 }
 
-static void use_threads_for_events(const struct answer *a, const struct cmd_cursors *c) {
-    es_cursor_use_threads(c->stored, a->threads, ES_SCAN_EVENTS, NULL);
-    if (c->merged)
-        es_archive_cursor_use_threads(c->merged, a->threads, ES_SCAN_EVENTS, NULL);
+static void use_threads_for_events(const struct answer *a, esdb_cursor *c) {
+    es_cursor_use_threads(c, a->threads, ES_SCAN_EVENTS, NULL);
+    es_cursor_use_threads_for_archives(c, a->threads, ES_SCAN_EVENTS, NULL);
 }
 
-static void use_threads_for_answer(struct answer *a, const struct cmd_cursors *c) {
+static void use_threads_for_answer(struct answer *a, esdb_cursor *c) {
     const struct cmd_out *out = cmd_stdout();
     enum es_scan_purpose purpose = ES_SCAN_EVENTS;
     const void *subject = NULL;
@@ -412,25 +411,15 @@ static void use_threads_for_answer(struct answer *a, const struct cmd_cursors *c
         purpose = ES_SCAN_JQ;
         subject = &a->transform;
     }
-    if (c->merged) /* it formats nothing, because a prepared line would double the room that an open archive takes */
-        es_archive_cursor_use_threads(c->merged, a->threads, purpose, subject);
+    /* These format nothing, because a prepared line would double the room that an open archive takes. */
+    es_cursor_use_threads_for_archives(c, a->threads, purpose, subject);
     if (!is_silent(a) && cmd_fields_preparer()) {
         purpose = ES_SCAN_CUSTOM;
         subject = cmd_fields_preparer();
     } else if (!is_silent(a) && cmd_output_is_json() && !cmd_output_is_shaped() && !out->terminal && !out->color) {
         purpose = ES_SCAN_JSON;
     }
-    es_cursor_use_threads(c->stored, a->threads, purpose, subject);
-}
-
-/* Returns ES_EXIT_INVALID after a message if --select failed on events. */
-static int report_select(const struct cmd_cursors *c) {
-    struct esdb_explain x = {0};
-    int status = cmd_report_select(c->stored);
-
-    if (c->merged)
-        esdb_archive_cursor_explain(c->merged, &x);
-    return cmd_report_failed_select(&x) ? ES_EXIT_INVALID : status;
+    es_cursor_use_threads(c, a->threads, purpose, subject);
 }
 
 /* Returns whether the read continues after this error. If events are missing, those that were held back must still be printed. */
@@ -439,11 +428,44 @@ static bool can_continue(int rc, const struct esdb_query *q, const struct cmd_re
            (rc == ESDB_EINCOMPLETE && cmd_reading_holds_back(r));
 }
 
-/* What is left of a log is a fair answer, unless the reader has said where it begins, or decides on the result. */
-static bool lacks_events(esdb *db, const struct esdb_query *q, const struct answer *a) {
-    const bool needs_all = cmd_has("since") || cmd_has("from") || cmd_has("versions") || cmd_seen_is_given();
+static struct es_question question_of(const struct esdb_query *q, const struct answer *a) {
+    enum es_question_kind kind = a->count_only || a->tally ? ES_COUNTS : ES_LISTS;
 
-    return needs_all && es_check_missing_events(db, q, a->sources.purpose, a->sources.archive) != 0;
+    if (a->tally && es_tally_has_statistics(a->tally))
+        kind = ES_MEASURES;
+    if (cmd_seen_is_given())
+        kind = ES_DECIDES;
+    return es_question_of(q, kind, cmd_text("since"), cmd_text("from"), cmd_text("versions"));
+}
+
+/* The position at the time of --as-of may be among removed events, so archives are limited by the time itself. */
+static struct esdb_query with_archives(esdb *db, struct esdb_query q) {
+    uint64_t as_of_us;
+
+    q.flags |= cmd_select_archives(db);
+    if (cmd_as_of_time(&as_of_us))
+        q.until_us = MIN(q.until_us, as_of_us);
+    return q;
+}
+
+static int open_reading(struct cmd_reading *r, esdb *db, const struct esdb_query *q, const struct answer *a,
+                        struct esdb_error *err) {
+    struct esdb_query whole = with_archives(db, *q);
+
+    whole.flags |= a->any || a->count_only ? ES_ONLY_COUNTS : 0;
+    return cmd_reading_open(r, db, &whole, &a->arrangement, err);
+}
+
+/* The events beyond a limit that was reached were not asked for. */
+static int check_past(esdb *db, struct esdb_query q, const struct answer *a, const esdb_cursor *c) {
+    if (a->count > 0 && a->count == q.limit && !a->arrangement.has_context)
+        *(q.flags & ESDB_REVERSE ? &q.from_position : &q.to_position) = a->last_position;
+    return cmd_check_past_archived(db, es_cursor_locations(c), &q);
+}
+
+static bool lacks_events(esdb *db, struct esdb_query q, const struct answer *a, const esdb_cursor *c) {
+    q.flags |= a->any || a->count_only ? ES_ONLY_COUNTS : 0;
+    return es_cursor_check_missing(db, c, &q, question_of(&q, a)) != 0;
 }
 
 static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
@@ -455,21 +477,21 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
 
     out->writes_behind = true;
     begin_progress(db, q, a);
-    rc = cmd_reading_open(&r, &a->sources, q, &a->arrangement, &err);
-    if (rc != 0 || lacks_events(db, q, a)) {
+    rc = open_reading(&r, db, q, a, &err);
+    if (rc != 0 || lacks_events(db, *q, a, r.cursor)) {
         cmd_reading_close(&r);
         return rc != 0 ? cmd_report(rc, &err) : cmd_stop_after_failure();
     }
     if (cmd_reading_holds_back(&r))
-        use_threads_for_events(a, &r.cursors);
+        use_threads_for_events(a, r.cursor);
     else
-        use_threads_for_answer(a, &r.cursors);
+        use_threads_for_answer(a, r.cursor);
     for (;;) {
         rc = cmd_reading_next(&r, &e, &err);
         if (rc == ESDB_END || out->failed)
             break;
         if (rc >= 0 && (rc == ESDB_PAUSED || a->count >= a->progress_due))
-            show_progress(a, q, &r.cursors);
+            show_progress(a, q, r.cursor);
         if (rc == 0 && a->count == 0)
             take_first_event(db, q, a, &e);
         if (rc == ESDB_PAUSED || (rc == 0 && (rc = take_event(a, &r, &e, &err)) == 0))
@@ -484,7 +506,7 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     }
     cmd_progress_end(&a->progress);
     const bool has_result =
-        status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && r.cursors.merged);
+        status == 0 || status == ES_EXIT_DAMAGED || (status == ES_EXIT_INCOMPLETE && es_cursor_merged(r.cursor));
     if (a->ranks_events && has_result && (failed = cmd_top_events_print()) != 0)
         status = failed;
     if (a->tally && has_result && (failed = cmd_count_by_print(a->tally)) != 0)
@@ -494,10 +516,11 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
     if (a->count_only)
         cmd_out_printf(out, "%" PRIu64 "\n", a->count);
     if (a->explains)
-        explain(a, r.cursors.stored);
-    if (r.cursors.merged)
-        cmd_hint_at_archives(q, es_archive_cursor_unpacked(r.cursors.merged));
-    failed = report_select(&r.cursors);
+        explain(a, r.cursor);
+    if (es_cursor_merged(r.cursor))
+        cmd_hint_at_archives(q, es_archive_cursor_unpacked(es_cursor_merged(r.cursor)));
+    failed = cmd_report_select(r.cursor);
+    a->past_status = check_past(db, *q, a, r.cursor);
     a->is_cut = r.collected > a->arrangement.order.limit;
     cmd_reading_close(&r);
     cmd_top_events_end();
@@ -505,15 +528,15 @@ static int read_events(esdb *db, struct esdb_query *q, struct answer *a) {
 }
 
 /* Finds the columns of --fields data[]. It reports no errors or warnings, because printing the events meets them again. */
-static void survey_events(const struct esdb_query *q, struct answer *a) {
+static void survey_events(esdb *db, const struct esdb_query *q, struct answer *a) {
     struct esdb_error err = {0};
     struct esdb_event e;
     struct cmd_reading r;
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    int rc = cmd_reading_open(&r, &a->sources, q, &a->arrangement, &err);
+    int rc = open_reading(&r, db, q, a, &err);
 
     if (rc == 0)
-        use_threads_for_events(a, &r.cursors);
+        use_threads_for_events(a, r.cursor);
     for (bool has_more = rc == 0; has_more; has_more = rc == 0 || rc == ESDB_PAUSED || can_continue(rc, q, &r)) {
         rc = cmd_reading_next(&r, &e, &err);
         if (rc == 0)
@@ -532,7 +555,7 @@ static int read_spread_events(esdb *db, const struct esdb_query *q, struct answe
         so_far.to_position = MIN(q->to_position, end - 1);
         a->arrangement.context.around.to_position = end - 1;
     }
-    survey_events(&so_far, a);
+    survey_events(db, &so_far, a);
     cmd_print_prepare_header();
     return read_events(db, &so_far, a);
 }
@@ -569,9 +592,8 @@ int main(int argc, char **argv) {
     if ((status = cmd_open_store(ESDB_READ, &db)) != 0 || (status = cmd_select_as_of(db, &q)) != 0 ||
         (status = cmd_seen_begin(db, &q)) != 0)
         return cmd_finish(status);
-    a.sources.db = db;
-    a.sources.purpose.decides = cmd_seen_is_given();
     arrange(&q, &a);
+    a.arrangement.context.around = with_archives(db, a.arrangement.context.around);
     cmd_warn_of_unix_time(db, "from");
     cmd_warn_of_unix_time(db, "to");
     cmd_warn_of_constant_statistics();
@@ -581,8 +603,7 @@ int main(int argc, char **argv) {
     cmd_check_append_time(db, &q);
     status = cmd_output_is_spread() ? read_spread_events(db, &q, &a) : read_events(db, &q, &a);
     cmd_out_flush(cmd_stdout());
-    past = cmd_check_past_archived(db, a.sources.archive, &q);
-    esdb_archive_close(a.sources.archive);
+    past = a.past_status;
     /* An event of the only stream proves that it exists. After damage, the check would only repeat it. */
     if (status != ES_EXIT_DAMAGED && past == 0 && !a.any && !cmd_link_selected() &&
         (a.count == 0 || q.stream_count > 1)) {

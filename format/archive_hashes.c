@@ -30,19 +30,24 @@ bool fmt_archive_hashes_decode(const unsigned char *bytes, size_t len, struct fm
     return true;
 }
 
+static uint32_t hash_at(const struct fmt_archive_hashes *r, size_t nth) {
+    return fmt_get32(r->bytes + HASHES + nth * sizeof(uint32_t));
+}
+
+/* Each list skips to the other's next hash, so the time depends on the shorter one. */
 bool fmt_archive_hashes_have_any(const struct fmt_archive_hashes *r, const uint32_t *wanted, size_t count) {
-    size_t next = 0;
-    for (uint32_t i = 0; i < r->count && next < count; i++) {
-        const uint32_t hash = fmt_get32(r->bytes + HASHES + i * sizeof hash);
-        for (size_t end = count; next < end;) {
-            const size_t middle = next + (end - next) / 2;
-            if (wanted[middle] < hash)
-                next = middle + 1;
+    for (size_t own = 0, next = 0; own < r->count && next < count;) {
+        const uint32_t hash = hash_at(r, own), sought = wanted[next];
+        if (hash == sought)
+            return true;
+        size_t *behind = hash < sought ? &own : &next;
+        for (size_t end = hash < sought ? r->count : count; *behind < end;) {
+            const size_t middle = *behind + (end - *behind) / 2;
+            if (hash < sought ? hash_at(r, middle) < sought : wanted[middle] < hash)
+                *behind = middle + 1;
             else
                 end = middle;
         }
-        if (next < count && wanted[next] == hash)
-            return true;
     }
     return false;
 }

@@ -60,6 +60,7 @@ enum esdb_code {
     ESDB_EINCOMPLETE = -10011,  /* events needed for the answer were removed */
     ESDB_ESELECT = -10012,      /* `select` failed on an event: esdb_cursor_resume */
     ESDB_ENEEDED = -10013,      /* a reader still needs what was to be removed; nothing was changed: esdb_consent */
+    ESDB_EMISSING = -10014,     /* an archive that a follower needs is missing, so it reads no further */
 };
 
 /* The first cause of a failure. */
@@ -226,6 +227,11 @@ struct esdb_receipt {
  * exist after ESDB_EUNKNOWN, and after ESDB_EPOISONED if the I/O error followed the write. */
 ESDB_API int esdb_append(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out, struct esdb_error *err);
 
+/* ESDB_IDEMPOTENT looks for ids only in the log. Call this first, so that archived events count too. It opens an archive only if
+ * that may have one of the ids. 0: none is archived, so append the batch. 1: all events exist, and *out is their receipt.
+ * ESDB_ECONFLICT: only some do, or one has other content. ESDB_EINCOMPLETE: an archive that may have an id is out of reach. */
+ESDB_API int esdb_batch_find_archived(esdb *db, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err);
+
 /* Waits until everything up to and including the receipt's frame is durable. */
 ESDB_API int esdb_commit(esdb *db, const struct esdb_receipt *r, struct esdb_error *err);
 
@@ -269,9 +275,15 @@ enum esdb_query_flags {
      * a failure is then treated as one on which `select` fails, unless the audience accepts that failure or is strict. */
     ESDB_FOLLOW = 8192,
 
-    /* Only the log counts. Without this, whatever cannot read archives fails with ESDB_EINCOMPLETE if it may select archived events:
-     * esdb_seen_before(), a new subscription, and a new link with a program. esdb_subscription_seek() takes the same flag. */
+    /* Only the log counts: a new subscription, or a new link with a program, leaves out archived events, and so does a
+     * subscription after esdb_subscription_seek() with this flag. Without it, esdb_seen_before() fails with ESDB_EINCOMPLETE
+     * if it may select archived events, because the condition of an append opens no archive. */
     ESDB_NO_ARCHIVE = 16384,
+
+    /* A cursor also gives the archived events, from the locations of ESDB_SEARCH_ARCHIVES, in order with those of the log. It
+     * opens archives only if it needs any, also when archiving overtakes it. ESDB_EINCOMPLETE, once at the end: an archive is
+     * missing. With ESDB_FOLLOW, it instead fails with ESDB_EMISSING before that archive's events, and ends at a damaged one. */
+    ESDB_WITH_ARCHIVES = 32768,
 };
 
 /* Matches a top-level metadata member whose value is the string `value`, or a number, true, false or null spelled so. */

@@ -73,6 +73,17 @@ static struct esdb_query make_query(const struct sql_cursor *c, unsigned flags, 
     return q;
 }
 
+static bool has_start(const struct esdb_query *q) {
+    return q->from_position > 0 || q->from_version > 0 || q->since_us > 0;
+}
+
+/* A range with a start is checked as far as SQLite reads it. */
+static bool has_only_end(const struct sql_cursor *c) {
+    const struct events *s = c->state;
+    const bool has_end = c->wanted[POSITION].to < INT64_MAX || c->wanted[EPOCH_US].to < INT64_MAX;
+    return has_end && !has_start(&s->query) && !has(c, SQL_SINCE) && !(c->options.ignore & ESDB_IGNORE_REMOVALS);
+}
+
 static int begin(struct sql_cursor *c, struct esdb_error *err) {
     struct events *s = c->state;
     assert(!s->cursor);
@@ -96,6 +107,12 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     s->query = make_query(c, c->options.flags, until.position);
     const struct esdb_bookmark *after = has(c, SQL_SINCE) ? &since : NULL;
     s->since_position = after ? after->position : 0;
+    struct esdb_query unread = s->query;
+    unread.from_position = MAX(unread.from_position, s->since_position);
+    if (sql_range_needs_archives(c, &unread))
+        s->query.flags |= ESDB_WITH_ARCHIVES;
+    if (has_only_end(c) && (rc = esdb_query_check_end(c->db, &unread, NULL, err)) != 0)
+        return rc;
     struct esdb_query q = s->query;
     if (q.from_position == q.to_position) /* then the library need not check the other events of the frame */
         q.limit = 1;
@@ -127,8 +144,7 @@ static struct sql_range range_up_to(const struct sql_cursor *c, uint64_t distanc
     const bool cursor_reports = has(c, SQL_SINCE) && !(c->options.ignore & ESDB_IGNORE_REMOVALS);
     /* Retention removes a stream's oldest events first. */
     return (struct sql_range){.query = q,
-                              .has_start =
-                                  s->query.from_position > 0 || s->query.from_version > 0 || s->query.since_us > 0,
+                              .has_start = has_start(&s->query),
                               .only_losses = cursor_reports || (s->has_first_version && sql_names_one_stream(&q))};
 }
 

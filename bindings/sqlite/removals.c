@@ -53,8 +53,21 @@ static int find_removals(struct sql_cursor *c, const struct sql_range *range, en
     return esdb_range_lacks(c->db, q, reason, why);
 }
 
-static int find_archived(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
-    return c->options.flags & ESDB_NO_ARCHIVE ? 0 : find_removals(c, range, ESDB_LACK_ARCHIVED, why);
+bool sql_range_needs_archives(struct sql_cursor *c, const struct esdb_query *q) {
+    const struct sql_range all = {.query = *q};
+    return !(c->options.flags & ESDB_NO_ARCHIVE) && find_removals(c, &all, ESDB_LACK_ARCHIVED, NULL) != 0;
+}
+
+/* The cursor reports a missing archive only at its end, which SQLite may never reach. */
+static int find_missing_archive(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
+    esdb_archive *archives = NULL;
+    if (!(range->query.flags & ESDB_WITH_ARCHIVES))
+        return 0;
+    int rc = esdb_archive_open(c->db, NULL, ESDB_SEARCH_ARCHIVES, &archives, why);
+    if (rc == 0)
+        rc = esdb_archive_is_whole(archives, &range->query, why);
+    esdb_archive_close(archives);
+    return rc;
 }
 
 static int find_destroyed(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *why) {
@@ -79,7 +92,7 @@ static int find_losses(struct sql_cursor *c, const struct sql_range *range, stru
 
 bool sql_range_is_doubtful(struct sql_cursor *c, const struct sql_range *range) {
     const bool is_strict = c->options.is_strict;
-    return find_archived(c, range, NULL) != 0 ||
+    return find_missing_archive(c, range, NULL) != 0 ||
            ((is_strict || range->has_start) && find_destroyed(c, range, NULL) != 0) ||
            (is_strict && find_losses(c, range, NULL) != 0);
 }
@@ -110,14 +123,11 @@ static bool warn_of_destroyed(struct sql_cursor *c, const struct sql_range *rang
 
 int sql_check_range(struct sql_cursor *c, const struct sql_range *range, struct esdb_error *err) {
     struct esdb_error why = {0};
-    const int found = find_archived(c, range, &why);
+    const int found = find_missing_archive(c, range, &why);
     if (found < 0)
-        return SQL_FAIL(err, found, "cannot tell whether events were archived: %s", why.text);
+        return SQL_FAIL(err, found, "cannot tell whether an archive is missing: %s", why.text);
     if (found > 0)
-        return SQL_FAIL(
-            err, ESDB_EINCOMPLETE,
-            "%s: has archived events, which SQL cannot read; if only the log counts, add the option 'no-archive'",
-            why.stream_id);
+        return SQL_FAIL(err, ESDB_EINCOMPLETE, "%s; if only the log counts, add the option 'no-archive'", why.text);
     if (range->has_start && warn_of_destroyed(c, range))
         return SQL_FAIL(
             err, ESDB_EINCOMPLETE,
@@ -133,5 +143,6 @@ void sql_warn_of_range(struct sql_cursor *c, const struct sql_range *range) {
         c->removals.is_done_with_losses = true;
         warn("lost-events", found, &lost, ", so the result may be incomplete");
     }
-    (void)warn_of_destroyed(c, range);
+    if (c->options.is_strict) /* otherwise it asks about what is left */
+        (void)warn_of_destroyed(c, range);
 }

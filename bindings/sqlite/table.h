@@ -131,4 +131,7 @@ static inline bool sql_names_one_stream(const struct esdb_query *q) {
     return q->stream_count == 1 && !memchr(q->streams[0].at, '*', q->streams[0].len);
 }
 
+/* Returns whether the range may have archived events, and the statement has not left them out. */
+bool sql_range_needs_archives(struct sql_cursor *c, const struct esdb_query *q);
+
 #endif

@@ -6,11 +6,13 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cmd/append/append_remote.h"
 #include "format/limits.h"
 #include "libcore/base/error.h"
+#include "libcore/import/archived_ids.h"
 #include "libcore/options/append_command.h"
 
 #define LINE_BYTES_MAX FMT_FRAME_SIZE_MAX
@@ -21,6 +23,7 @@
 struct run {
     esdb *db; /* NULL: the store is at an address */
     struct es_append_parser *parser;
+    struct es_archived_ids archived;
     struct es_buffer line; /* as far as it has arrived */
     uint64_t line_bytes;   /* including those that were dropped */
     uint64_t answered;     /* lines */
@@ -32,8 +35,9 @@ struct run {
 };
 
 static bool applies(const char *option) {
-    static const char *const names[] = {"commands",   "type",   "metadata", "tag",   "ignore-unknown", "check",
-                                        "idempotent", "create", "timeout",  "store", "strict",         "no-warn"};
+    static const char *const names[] = {"commands", "type",       "metadata",   "tag",    "ignore-unknown",
+                                        "check",    "idempotent", "no-archive", "create", "timeout",
+                                        "store",    "strict",     "no-warn"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(option, names[i]) == 0)
@@ -103,6 +107,18 @@ static void hold(struct run *r, const struct esdb_receipt *receipt) {
 
 /* ---- appending ---- */
 
+static int append_batch(struct run *r, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
+                        struct esdb_error *err) {
+    const unsigned of_archives = flags & ESDB_IDEMPOTENT && !cmd_has("no-archive") ? ES_WITH_ARCHIVED_IDS : 0;
+
+    if (!r->db)
+        return cmd_remote_store.append(b, flags | of_archives, out, err);
+
+    const int rc = es_archived_ids_find(&r->archived, r->db, b, flags | of_archives, out, err);
+
+    return rc != 0 ? MIN(rc, 0) : esdb_append(r->db, b, flags, out, err);
+}
+
 static int append_line(struct run *r, unsigned flags, struct esdb_receipt *out, struct esdb_error *err) {
     struct es_append_command c;
 
@@ -116,8 +132,7 @@ static int append_line(struct run *r, unsigned flags, struct esdb_receipt *out, 
         rc = es_audience_check(es_audience(), err);
     if (rc != 0)
         return rc;
-    flags |= c.flags;
-    rc = r->db ? esdb_append(r->db, c.batch, flags, out, err) : cmd_remote_store.append(c.batch, flags, out, err);
+    rc = append_batch(r, c.batch, flags | c.flags, out, err);
     if (rc == 0 && out->count > 0 && !out->existed)
         es_audience()->is_strict = false; /* to fail from now on would say that nothing was written */
     if (rc == ESDB_EINVALID)
@@ -218,6 +233,7 @@ int cmd_append_commands(struct cmd_append *a, esdb *db) {
         end_line(&r, false);
     assert(r.held_count == 0);
     es_append_parser_close(r.parser);
+    es_archived_ids_release(&r.archived);
     es_buffer_release(&r.line);
     es_buffer_release(&r.answers);
     if (cmd_stdout()->failed) {

@@ -12,7 +12,6 @@
 #include "format/text/json.h"
 #include "libcore/base/json_object.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/ops/archived_search.h"
 
 void cmd_event_options_release(struct cmd_event_options *e) {
     es_buffer_release(&e->data);
@@ -173,23 +172,38 @@ void cmd_event_options_check(struct cmd_event_options *e) {
         exit(cmd_finish(cmd_report(-ENOMEM, &(struct esdb_error){0})));
 }
 
-/* Close *cursor even after a failure. */
-static int find(struct es_archived_search *s, esdb_cursor **cursor, struct esdb_event *out, struct esdb_error *err) {
-    if (!s->db) {
-        out->event_id = s->query.ids[0];
-        return cmd_remote_find(out->event_id, "correlation_id", &out->metadata, err);
+static int find_first(esdb *db, const struct esdb_query *q, esdb_cursor **cursor, struct esdb_event *out,
+                      struct esdb_error *err) {
+    esdb_cursor_close(*cursor);
+    *cursor = NULL;
+
+    const int rc = esdb_cursor_open(db, q, cursor, err);
+
+    return rc == 0 ? esdb_cursor_next(*cursor, out, err) : rc;
+}
+
+/* Most causes are in the log, and need no search for archives. Close *cursor even after a failure. */
+static int find(esdb *db, struct esdb_text id, esdb_cursor **cursor, struct esdb_event *out, struct esdb_error *err) {
+    struct esdb_query q;
+
+    if (!db) {
+        out->event_id = id;
+        return cmd_remote_find(id, "correlation_id", &out->metadata, err);
     }
+    esdb_query_init(&q);
+    q.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
+    q.ids = &id;
+    q.id_count = 1;
 
-    int rc = esdb_cursor_open(s->db, &s->query, cursor, err);
+    const int rc = find_first(db, &q, cursor, out, err);
 
-    if (rc == 0)
-        rc = esdb_cursor_next(*cursor, out, err);
-    return rc == ESDB_END ? es_archived_search_next(s, out, err) : rc;
+    q.flags |= ESDB_WITH_ARCHIVES;
+    es_use_archives(db, cmd_archive_open_all, false);
+    return rc == ESDB_END ? find_first(db, &q, cursor, out, err) : rc;
 }
 
 int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arguments *a, esdb *db, bool *is_gone) {
     struct esdb_text id = fmt_text(e->caused_by);
-    struct es_archived_search search = {.db = db, .open = cmd_archive_open_all};
     struct esdb_error err = {0};
     struct esdb_event cause;
     esdb_cursor *cursor = NULL;
@@ -197,15 +211,10 @@ int cmd_event_find_cause(const struct cmd_event_options *e, struct es_append_arg
 
     if (!e->caused_by)
         return 0;
-    esdb_query_init(&search.query);
-    search.query.flags = ESDB_ALL | ESDB_WITH_SYSTEM;
-    search.query.ids = &id;
-    search.query.id_count = 1;
-    rc = find(&search, &cursor, &cause, &err);
+    rc = find(db, id, &cursor, &cause, &err);
     *is_gone = rc == ESDB_END;
     if (rc >= 0)
         rc = es_append_add_cause(a, id, *is_gone ? NULL : &cause, &err);
-    es_archived_search_release(&search);
     esdb_cursor_close(cursor);
     if (rc != ESDB_EINCOMPLETE || !db)
         return cmd_report(rc, &err);

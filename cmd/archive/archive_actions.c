@@ -8,6 +8,7 @@
 #include "cmd/process/served.h"
 #include "cmd/select/archive_option.h"
 #include "cmd/select/excluded_day.h"
+#include "cmd/select/misspelt.h"
 #include "cmd/select/time_hints.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_moved.h"
@@ -163,6 +164,8 @@ static int read_archives(esdb *db, esdb_archive *a, struct cmd_archive_request *
         return status;
     status = cmd_report_failed_select(&x);
     cmd_out_flush(cmd_stdout());
+    if (status == 0)
+        status = cmd_stop_after_failure(); /* a stream whose only archive is missing does have archived events */
     if (status == 0 &&
         (count == 0 || r->q.stream_count > 1)) /* an event of the only stream shows that there is an archive */
         status = cmd_check_archived(a, &r->q);
@@ -355,7 +358,8 @@ static bool is_named_by_policy(esdb *db, const esdb_archive *holder, const char 
 }
 
 /* Deletes the first copy only, since another one may be the reason why the user can spare it. */
-static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, bool gives_up_states, struct esdb_error *err) {
+static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, const struct esdb_consent *consent,
+                          struct esdb_error *err) {
     struct es_archive_member *m;
     esdb_archive *holder, *writer = NULL;
     int rc = es_archive_holder(a, key, &holder, err);
@@ -373,7 +377,7 @@ static int delete_unnamed(esdb *db, esdb_archive *a, const char *key, bool gives
                        key, ES_SHELL_WORD(where));
     rc = es_archive_open_checked(db, kind == ES_LOCATION_OWN ? NULL : where, ESDB_APPEND, &writer, err);
     if (rc == 0)
-        rc = es_archive_delete_by_hand(writer, key, gives_up_states, err);
+        rc = es_archive_delete_by_hand(writer, key, consent, err);
     esdb_archive_close(writer);
     for (size_t i = 0; rc == 0 && (m = es_archive_member_at(a, i)); i++)
         if (m->location->kind == ES_LOCATION_POLICY && es_archive_member_open(a, m) &&
@@ -400,8 +404,8 @@ int cmd_archive_relocate(const struct cmd_archive_request *r, const char *from, 
 static int delete_one(esdb *db, esdb_archive *a, const struct cmd_archive_request *r, const char *key,
                       struct esdb_error *err) {
     struct esdb_error why = {0};
-    int rc = r->archive ? es_archive_delete_by_hand(a, key, r->gives_up_states, err)
-                        : delete_unnamed(db, a, key, r->gives_up_states, err);
+    int rc =
+        r->archive ? es_archive_delete_by_hand(a, key, &r->consent, err) : delete_unnamed(db, a, key, &r->consent, err);
     if (rc != ESDB_ENOTFOUND)
         return rc;
     rc = give_up_key(db, key, false, &why);

@@ -10,7 +10,8 @@ enum cmd_archive_action { LIST, READ, VERIFY, RESTORE, EXISTS, DELETE, RELOCATE,
 struct cmd_archive_request {
     enum cmd_archive_action action;
     const char *archive, *into, *erasures, *before;
-    bool new_times, quiet, json, count_only, exit_status, dry_run, gives_up_states;
+    bool new_times, quiet, json, count_only, exit_status, dry_run;
+    struct esdb_consent consent;
     struct esdb_query q;
 };
 

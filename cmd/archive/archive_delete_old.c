@@ -54,7 +54,7 @@ static int expire(struct run *run, struct es_expiry *x, struct esdb_error *err) 
     const struct cmd_archive_request *r = run->r;
     int rc = es_expiry_plan(x, &r->q, err);
     if (rc == 0)
-        rc = es_expiry_keep_needed(x, r->gives_up_states, r->dry_run, &run->has_kept, err);
+        rc = es_expiry_keep_needed(x, &r->consent, r->dry_run, &run->has_kept, err);
     if (rc == 0 && !r->dry_run) /* --strict must refuse a doubtful time or pattern before anything is deleted */
         rc = es_audience_check(es_audience(), err);
     if (rc == 0 && !r->dry_run)

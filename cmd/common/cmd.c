@@ -9,6 +9,7 @@
 #include "cmd/process/served.h"
 #include "cmd/process/unit_instance.h"
 #include "cmd/remote/remote_run.h"
+#include "cmd/select/archive_option.h"
 #include "cmd/select/consistency.h"
 #include "cmd/select/hints.h"
 #include "cmd/select/misspelt.h"
@@ -83,6 +84,7 @@ int cmd_open_store(unsigned flags, esdb **out) {
 
     if (status != 0)
         return status;
+    es_use_archives(*out, cmd_archive_open_all, false);
     if ((status = cmd_consistency_wait(*out, flags)) != 0 || (status = cmd_refuse_mistakes(*out)) != 0)
         cmd_leave_store(*out);
     else

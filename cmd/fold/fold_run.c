@@ -21,7 +21,6 @@
 #include "format/text/json.h"
 #include "libcore/base/each.h"
 #include "libcore/base/shell_word.h"
-#include "libcore/fold/fold_archives.h"
 #include "libcore/fold/fold_save.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/ops/reader_checks.h"
@@ -82,7 +81,7 @@ static const char *other_remedy(const struct cmd_fold_request *r) {
     return r->options.flags & ESDB_FOLD_NO_ARCHIVES ? "without --no-archive, archived events are included; " : "";
 }
 
-/* A state that lacks events is never saved, so --no-snapshot alone would be refused again. */
+/* A state that lacks events is never saved, so accepting the loss alone would be refused again. */
 static bool is_told_to_save(const struct cmd_fold_request *r) {
     return r->options.flags & ESDB_FOLD_WILL_SAVE;
 }
@@ -183,8 +182,9 @@ static int print_states(esdb *db, const struct cmd_fold_request *r, esdb_fold *f
         if (rc == ESDB_EINCOMPLETE) {
             if (!note_if_expired(db, r, err.stream_id, &expired)) {
                 cmd_out_flush(cmd_stdout());
-                cmd_message("%s (%s--no-snapshot%s leaves out the removed events, and folds the rest)", err.text,
-                            other_remedy(r), is_told_to_save(r) ? " without --save-snapshot" : "");
+                cmd_message("%s (%s%s%s leaves out the removed events, and folds the rest)", err.text, other_remedy(r),
+                            r->name ? "--no-snapshot" : "--no-warn removed-events",
+                            is_told_to_save(r) ? " without --save-snapshot" : "");
             }
             status = esdb_exit_status(rc);
             err = (struct esdb_error){0};
@@ -276,12 +276,7 @@ static int check_past(esdb *db, const struct cmd_fold_request *r, const esdb_fol
 
     if (rc != 1)
         return cmd_report(rc, &err);
-    cmd_message("--as-of: %s", err.text);
-    return ES_EXIT_INCOMPLETE;
-}
-
-static int open_archives(esdb *db, esdb_archive **out, struct esdb_error *err) {
-    return cmd_archive_open_for_reader(db, NULL, out, err);
+    return cmd_refuse_incomplete_past(es_fold_locations(fold), &r->query, err.text);
 }
 
 static void provide_archives(const struct cmd_fold_request *r, esdb_fold *fold) {
@@ -291,7 +286,7 @@ static void provide_archives(const struct cmd_fold_request *r, esdb_fold *fold) 
     if (r->archive)
         esdb_fold_use_archive(fold, r->archive, until_us);
     else
-        es_fold_open_archives_with(fold, open_archives, until_us);
+        esdb_fold_search_archives(fold, until_us);
 }
 
 int cmd_fold_events(esdb *db, struct cmd_fold_request *r) {

@@ -23,22 +23,23 @@
 #define GAP_MAX 256u
 #define GAP_MAX_WITH_ARCHIVES 65536u
 
-/* Matches of one stream, and the cursors over their range. */
+/* Matches of one stream, and the cursor over their range. */
 struct batch {
-    struct cmd_cursors cursors; /* closed: the batch is done */
+    esdb_cursor *cursor; /* NULL: the batch is done */
     char name[FMT_STREAM_ID_MAX];
     struct esdb_text stream;      /* in `name` */
     uint64_t versions[BATCH_MAX]; /* ascending */
     size_t count;
-    size_t next;              /* the first match that the cursors have not passed */
+    size_t next;              /* the first match that the cursor has not passed */
     uint64_t end_version;     /* of its range, exclusive */
-    uint64_t logged_us;       /* the last time that the cursors have met; 0: none */
-    struct es_buffer untimed; /* copies of the context that they have met before any time */
+    uint64_t logged_us;       /* the last time that the cursor has met; 0: none */
+    struct es_buffer untimed; /* copies of the context that it has met before any time */
 };
 
 struct cmd_context {
     const struct cmd_context_request *request;
-    struct cmd_sources *sources;
+    esdb *db;
+    bool has_archives;
     enum { TAKING_MATCHES, READING_CONTEXT, GIVING } state;
     struct es_sorter
         *places; /* of the matches: the key is the hash of the stream and the version, the text is the stream */
@@ -67,7 +68,7 @@ struct esdb_query cmd_context_query(const struct esdb_query *q) {
     return around;
 }
 
-int cmd_context_open(const struct cmd_context_request *request, struct cmd_sources *sources, struct cmd_order order,
+int cmd_context_open(const struct cmd_context_request *request, esdb *db, bool has_archives, struct cmd_order order,
                      struct cmd_context **out, struct esdb_error *err) {
     const struct es_sorter_options of_places = {
         .memory = ES_SORT_MEMORY / 4, .texts = 1, .limit = UINT64_MAX, .purpose = PURPOSE};
@@ -76,7 +77,8 @@ int cmd_context_open(const struct cmd_context_request *request, struct cmd_sourc
     if (!c)
         return es_fail(err, -ENOMEM, PURPOSE);
     c->request = request;
-    c->sources = sources;
+    c->db = db;
+    c->has_archives = has_archives;
     c->places = es_sorter_open(&of_places);
     order.limit = UINT64_MAX;
 
@@ -93,7 +95,7 @@ int cmd_context_open(const struct cmd_context_request *request, struct cmd_sourc
 void cmd_context_close(struct cmd_context *c) {
     if (!c)
         return;
-    cmd_cursors_close(&c->batch.cursors);
+    esdb_cursor_close(c->batch.cursor);
     es_buffer_release(&c->batch.untimed);
     cmd_timeline_release(&c->events);
     es_sorter_close(c->places);
@@ -118,7 +120,7 @@ int cmd_context_add(struct cmd_context *c, const struct esdb_event *e, bool is_n
 
 /* Takes the next matches from `places`. The range ends before the next match of the stream, whose own context covers the rest. */
 static int fill_batch(struct cmd_context *c, struct esdb_error *err) {
-    const uint64_t gap_max = c->sources->archive ? GAP_MAX_WITH_ARCHIVES : GAP_MAX;
+    const uint64_t gap_max = c->has_archives ? GAP_MAX_WITH_ARCHIVES : GAP_MAX;
     const uint64_t distance_max = c->request->after + gap_max + c->request->before;
     struct batch *b = &c->batch;
     int rc = 0;
@@ -166,9 +168,7 @@ static int begin_batch(struct cmd_context *c, struct esdb_error *err) {
     b->next = 0;
     b->logged_us = 0;
     es_buffer_clear(&b->untimed);
-    if ((rc = cmd_cursors_open(&b->cursors, c->sources, &q, err)) != 0)
-        cmd_cursors_close(&b->cursors);
-    return rc;
+    return esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &b->cursor, err);
 }
 
 /* Call it for the versions of a batch in ascending order. */
@@ -223,17 +223,18 @@ static int take_event(struct cmd_context *c, const struct esdb_event *e, struct 
 
 /* After an error that a cursor can continue from, so can this. */
 static int read_batches(struct cmd_context *c, struct esdb_error *err) {
-    struct cmd_cursors *cursors = &c->batch.cursors;
+    struct batch *b = &c->batch;
     struct esdb_event e;
     int rc = 0;
 
-    while (rc == 0 && (cursors->stored || es_sorter_left(c->places) > 0)) {
-        if (!cursors->stored) {
+    while (rc == 0 && (b->cursor || es_sorter_left(c->places) > 0)) {
+        if (!b->cursor) {
             rc = begin_batch(c, err);
-        } else if ((rc = cmd_cursors_next(cursors, &e, err)) == 0) {
+        } else if ((rc = esdb_cursor_next(b->cursor, &e, err)) == 0) {
             rc = take_event(c, &e, err);
         } else if (rc == ESDB_END) {
-            cmd_cursors_close(cursors);
+            esdb_cursor_close(b->cursor);
+            b->cursor = NULL;
             rc = 0;
         }
     }

@@ -6,7 +6,6 @@
 #ifndef CMD_READ_CONTEXT_H
 #define CMD_READ_CONTEXT_H
 
-#include "cmd/read/cursors.h"
 #include "cmd/read/timeline.h"
 
 struct cmd_context_request {
@@ -19,8 +18,9 @@ struct esdb_query cmd_context_query(const struct esdb_query *q);
 
 struct cmd_context;
 
-/* The result has the order that is given, but no limit. `request` and `sources` are borrowed. These functions return 0 or a code. */
-int cmd_context_open(const struct cmd_context_request *request, struct cmd_sources *sources, struct cmd_order order,
+/* The result has the order that is given, but no limit. `request` is borrowed. `has_archives`: the matches may be archived.
+ * These functions return 0 or a code. */
+int cmd_context_open(const struct cmd_context_request *request, esdb *db, bool has_archives, struct cmd_order order,
                      struct cmd_context **out, struct esdb_error *err);
 void cmd_context_close(struct cmd_context *c); /* NULL is allowed */
 

@@ -1,6 +1,6 @@
 /* reading.h: the events that esdb-read answers with, in the order that was asked for.
  *
- * In the order of positions, they come straight from the cursors. In that of logged times, any event may be the first, so all of
+ * In the order of positions, they come straight from the cursor. In that of logged times, any event may be the first, so all of
  * them pass through a timeline. If context is wanted, it is added after that, so a limit counts only matches. */
 #ifndef CMD_READ_READING_H
 #define CMD_READ_READING_H
@@ -15,13 +15,13 @@ struct cmd_arrangement {
 };
 
 struct cmd_reading {
-    struct cmd_cursors cursors;
+    esdb_cursor *cursor;
     struct cmd_timeline by_time;
     enum {
         CMD_PASSING,
         CMD_COLLECTING,
         CMD_GIVING
-    } matches;                   /* straight from the cursors; or into `by_time`, then out of it */
+    } matches;                   /* straight from the cursor; or into `by_time`, then out of it */
     uint64_t collected;          /* including those that the limit of the order leaves out */
     struct cmd_context *context; /* owned; NULL: none is wanted */
     uint64_t passed_to_context;
@@ -29,11 +29,11 @@ struct cmd_reading {
 };
 
 /* All arguments are borrowed. Close *r even after a failure. */
-int cmd_reading_open(struct cmd_reading *r, struct cmd_sources *sources, const struct esdb_query *q,
-                     const struct cmd_arrangement *how, struct esdb_error *err);
+int cmd_reading_open(struct cmd_reading *r, esdb *db, const struct esdb_query *q, const struct cmd_arrangement *how,
+                     struct esdb_error *err);
 void cmd_reading_close(struct cmd_reading *r);
 
-/* Returns whether events come only after the cursors have ended. */
+/* Returns whether events come only after the cursor has ended. */
 static inline bool cmd_reading_holds_back(const struct cmd_reading *r) {
     return r->matches != CMD_PASSING || r->context;
 }

@@ -89,7 +89,7 @@ void cmd_pass_on_configured_archive(void) {
 int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out, struct esdb_error *err) {
     const char *of_server = getenv(SERVERS_ARCHIVE);
     if (cmd_client_variable("NO_ARCHIVES"))
-        return es_fail(err, ESDB_EDENIED, "the token does not cover the archived copies that an earlier link has made");
+        return es_fail(err, ESDB_EDENIED, ES_ARCHIVES_DENIED);
     if (where)
         return esdb_archive_open(db, where, ESDB_READ, out, err);
     if (!of_server)
@@ -102,12 +102,12 @@ int cmd_archive_open_all(esdb *db, esdb_archive **out, struct esdb_error *err) {
     return cmd_archive_open_for_reader(db, NULL, out, err);
 }
 
-int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose,
-                               esdb_archive **out, struct esdb_error *err) {
-    const char *where = cmd_archive_where("with-archive");
-    struct esdb_query at_once = *q;
-    at_once.step_max = 0;
-    if (cmd_has("no-archive") || (!where && !es_read_needs_archives(db, &at_once, purpose)))
-        return 0;
-    return cmd_archive_open_for_reader(db, where, out, err);
+static int open_named(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return cmd_archive_open_for_reader(db, cmd_archive_where("with-archive"), out, err);
+}
+
+unsigned cmd_select_archives(esdb *db) {
+    if (cmd_archive_where("with-archive"))
+        es_use_archives(db, open_named, true);
+    return cmd_has("no-archive") ? 0 : ESDB_WITH_ARCHIVES;
 }

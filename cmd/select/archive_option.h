@@ -25,10 +25,8 @@ int cmd_archive_open_for_reader(esdb *db, const char *where, esdb_archive **out,
 /* The same for all locations, as a function to pass on. */
 int cmd_archive_open_all(esdb *db, esdb_archive **out, struct esdb_error *err);
 
-/* For a tool with --with-archive and --no-archive: opens the location that is named, or else all of them if the read needs any.
- * Otherwise *out stays as it is. Open the cursor of the log first. */
-int cmd_archive_open_if_needed(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose,
-                               esdb_archive **out, struct esdb_error *err);
+/* For a tool with --with-archive and --no-archive: applies these options to the handle, and returns the flag for its queries. */
+unsigned cmd_select_archives(esdb *db);
 
 /* Returns a request to audit the store's directories, the configured location, and those of an option (NULL: none). */
 struct es_audit_request cmd_audit_request(const char *option, enum es_audit_depth depth);

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "cmd/output/out.h"
 #include "cmd/process/served.h"
 #include "cmd/select/misspelt.h"
 #include "cmd/select/query_options.h"
@@ -81,14 +83,30 @@ int cmd_select_as_of(esdb *db, struct esdb_query *q) {
     return status;
 }
 
+/* An archive that is missing is not destroyed, so accepting removed events does not accept that. */
+static bool lacks_archives(struct esdb_archive *a, const struct esdb_query *q) {
+    struct esdb_query today = *q;
+
+    today.to_position = MIN(q->to_position, q->as_of);
+    today.as_of = UINT64_MAX;
+    return a && esdb_archive_is_whole(a, &today, NULL) != 0;
+}
+
+int cmd_refuse_incomplete_past(struct esdb_archive *a, const struct esdb_query *q, const char *text) {
+    if (es_is_accepted(ES_WARN_REMOVED_EVENTS) && !lacks_archives(a, q))
+        return 0;
+    cmd_out_flush(cmd_stdout());
+    cmd_message("--as-of: %s", text);
+    return ES_EXIT_INCOMPLETE;
+}
+
 int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q) {
     struct esdb_error err = {0};
     int rc = q->limit > 0 ? esdb_past_is_whole_archived(db, a, q, &err) : 0;
 
     if (rc != 1)
         return rc < 0 ? cmd_report(rc, &err) : 0;
-    cmd_message("--as-of: %s", err.text);
-    return ES_EXIT_INCOMPLETE;
+    return cmd_refuse_incomplete_past(a, q, err.text);
 }
 
 int cmd_report_failed_select(const struct esdb_explain *x) {
@@ -121,11 +139,17 @@ static bool is_single(const struct esdb_query *q, size_t i, struct es_pattern *n
 
 /* Returns ESDB_ENOTFOUND with the reason if the stream does not exist, or did not exist at --as-of. */
 static int find_stream(esdb *db, struct esdb_text name, struct esdb_error *err) {
-    struct esdb_query then = {.flags = ESDB_LITERAL, .streams = &name, .stream_count = 1, .as_of = as_of_end - 1};
+    struct esdb_query then;
     struct esdb_stream_info info;
     int64_t version;
     int rc;
 
+    esdb_query_init(&then);
+    then.flags = ESDB_LITERAL;
+    then.streams = &name;
+    then.stream_count = 1;
+    then.to_version = 0;
+    then.as_of = as_of_end - 1;
     if (as_of_end == UINT64_MAX) {
         rc = esdb_stream_info(db, name, &info, err);
         if (rc != 0 || !cmd_stream_was_absent())

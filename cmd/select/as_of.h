@@ -18,6 +18,9 @@ bool cmd_stream_was_absent(void);
  * time. Those in the archives `a`, which may be NULL, do not count as removed. */
 int cmd_check_past_archived(esdb *db, struct esdb_archive *a, const struct esdb_query *q);
 
+/* Reports that the past lacks events, unless the user has accepted that. `a` may be NULL. Returns an exit status. */
+int cmd_refuse_incomplete_past(struct esdb_archive *a, const struct esdb_query *q, const char *text);
+
 /* Returns 4 after the messages if nothing is archived of a stream that the query names. */
 int cmd_check_archived(struct esdb_archive *place, const struct esdb_query *q);
 

@@ -1,4 +1,5 @@
 /* stream_about.c: esdb-stream info, version and exists. */
+#include "cmd/select/archive_option.h"
 #include "cmd/stream/stream_actions.h"
 #include "libcore/ops/stream_count.h"
 
@@ -41,10 +42,42 @@ static int check_removed(esdb *db, const char *stream, int64_t version, uint64_t
     q.stream_count = 1;
     q.as_of = end - 1;
     q.from_version = (uint64_t)(version + 1);
+    esdb_archive *archives = NULL;
     int rc = esdb_past_is_whole(db, &q, &err);
+    if (rc == 1 && cmd_archive_open_all(db, &archives, NULL) == 0)
+        rc = esdb_past_is_whole_archived(db, archives, &q, &err);
+    esdb_archive_close(archives);
+    if (rc == 1 && es_is_accepted(ES_WARN_REMOVED_EVENTS))
+        return 0;
     if (rc == 1)
         cmd_message("--at: %s", err.text);
     return rc == 1 ? ES_EXIT_INCOMPLETE : cmd_report(rc, &err);
+}
+
+/* Raises *version to that of the newest archived event up to the time. Returns an exit status. */
+static int find_archived_version(esdb *db, const char *stream, uint64_t at_us, int64_t *version) {
+    struct esdb_text name = fmt_text(stream);
+    struct esdb_error err = {0};
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+    struct esdb_query q;
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL | ESDB_WITH_SYSTEM | ESDB_REVERSE;
+    q.streams = &name;
+    q.stream_count = 1;
+    q.from_version = (uint64_t)(*version + 1);
+    q.until_us = at_us;
+    q.limit = 1;
+    if (esdb_range_lacks(db, &q, ESDB_LACK_ARCHIVED, NULL) == 0)
+        return 0;
+    q.flags |= ESDB_WITH_ARCHIVES;
+    int rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, &err);
+    if (rc == 0 && (rc = esdb_cursor_next(cursor, &e, &err)) == 0) {
+        *version = (int64_t)e.version;
+        rc = esdb_cursor_next(cursor, &e, &err); /* its end reports a missing archive */
+    }
+    esdb_cursor_close(cursor);
+    return cmd_report(rc == ESDB_END ? 0 : rc, &err);
 }
 
 static int put_version_at(esdb *db, const char *stream, uint64_t at_us) {
@@ -57,7 +90,9 @@ static int put_version_at(esdb *db, const char *stream, uint64_t at_us) {
         rc = esdb_stream_version_at(db, fmt_text(stream), end, &version, &err);
     if (rc != 0)
         return cmd_report(rc, &err);
-    int status = end > 0 ? check_removed(db, stream, version, end) : 0;
+    int status = find_archived_version(db, stream, at_us, &version);
+    if (status == 0 && end > 0)
+        status = check_removed(db, stream, version, end);
     if (status == 0)
         cmd_out_printf(out, "%lld\n", (long long)version);
     return status;

@@ -2,6 +2,7 @@
  * tail.h. */
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cmd/output/transform.h"
 #include "cmd/process/served.h"
@@ -10,6 +11,7 @@
 #include "cmd/select/misspelt.h"
 #include "cmd/select/time_hints.h"
 #include "cmd/tail/tail.h"
+#include "libcore/archive/cursor/archive_read.h"
 #include "libcore/ops/reader_checks.h"
 #include "libcore/query/cursor_wait.h"
 #include "libcore/query/hidden.h"
@@ -67,12 +69,26 @@ static bool go_on(struct tail *t, esdb *db, esdb_cursor *cursor, int rc, struct 
     return rc == ESDB_ECORRUPT || rc == ESDB_EINVALID || rc == ESDB_ESELECT || rc == ESDB_EINCOMPLETE;
 }
 
+static bool has_failed_in_archives(const esdb_cursor *c) {
+    return es_cursor_merged(c) && es_archive_cursor_has_failed(es_cursor_merged(c));
+}
+
+/* The last events of a plain follower are only context, so it begins without those whose archives it cannot read. */
+static bool does_without_archives(struct tail *t, int rc, const struct esdb_error *why) {
+    if (t->until_end || t->cursor_file || (rc != ESDB_EINCOMPLETE && rc != ESDB_ECORRUPT && rc != ESDB_EDENIED))
+        return false;
+    es_warn(ES_WARN_MISSING_ARCHIVES, "the last events may lack archived ones: %s", why->text);
+    t->q.flags &= ~(unsigned)ESDB_WITH_ARCHIVES;
+    return true;
+}
+
 /* Sets q.from_position to the first of the last matching events, or to `end` if there are none. 0 or a code. */
 static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *err) {
+    const uint64_t first = t->q.from_position;
     struct esdb_query back = t->q;
     struct esdb_explain x;
     struct esdb_event e;
-    esdb_cursor *cursor;
+    esdb_cursor *cursor = NULL;
     bool damaged = false;
     int rc;
 
@@ -83,13 +99,24 @@ static int find_last(struct tail *t, esdb *db, uint64_t end, struct esdb_error *
     back.limit = t->last;
     back.to_position = end - 1;
     back.flags |= ES_OMITS_SILENTLY; /* these events are read again */
-    if ((rc = esdb_cursor_resume(db, &back, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, err)) != 0)
-        return rc;
-    while ((rc = esdb_cursor_next(cursor, &e, err)) == 0 || rc == ESDB_ECORRUPT || rc == ESDB_EINVALID) {
+    rc = esdb_cursor_resume(db, &back, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, err);
+    while (rc == 0) {
+        rc = esdb_cursor_next(cursor, &e, err);
         if (rc == 0)
             t->q.from_position = e.position;
-        damaged |= rc != 0;
+        if ((rc != ESDB_ECORRUPT && rc != ESDB_EINVALID) || has_failed_in_archives(cursor))
+            continue;
+        damaged = true;
+        rc = 0;
         *err = (struct esdb_error){0};
+    }
+    if (rc < 0 && (!cursor || has_failed_in_archives(cursor))) {
+        esdb_cursor_close(cursor);
+        if (!(back.flags & ESDB_WITH_ARCHIVES) || !does_without_archives(t, rc, err))
+            return rc;
+        *err = (struct esdb_error){0};
+        t->q.from_position = first;
+        return find_last(t, db, end, err);
     }
     /* Errors are reported when reading forwards. If the search covered the whole range without finding enough events,
      * start at its beginning, so that all of them are reported. */
@@ -382,13 +409,21 @@ static bool has_found_nothing(const esdb_cursor *cursor) {
     return x.events == 0;
 }
 
-static struct es_follower_start start_of(const struct tail *t) {
-    return (struct es_follower_start){.last = t->from_last ? t->last : UINT64_MAX,
-                                      .epoch_us = t->from.epoch_us,
-                                      .position = t->from.position,
-                                      .is_named = t->from.is_position || t->from.epoch_us > 0 || t->q.since_us > 0,
-                                      .is_bounded = t->until_end || t->cursor_file,
-                                      .wants_only_log = cmd_has("no-archive")};
+/* A follower lists events. Without a start that the user has named, it asks about what is left. */
+static void check_start(const struct tail *t, esdb *db, const esdb_cursor *cursor) {
+    struct esdb_query range = t->q;
+    struct es_question question = es_question_of(&range, ES_LISTS, NULL, NULL, NULL);
+
+    range.since_us = MAX(range.since_us, t->from.epoch_us);
+    if (t->from.epoch_us > 0) /* its position is that of the first event which is left */
+        range.from_position = 0;
+    if (range.since_us > 0 || (t->from.is_position && t->from.position > 0))
+        question.start = ES_STARTS_LATER;
+    else if (t->from.is_position)
+        question.start = ES_STARTS_AT_ZERO;
+    if (question.start != ES_NO_START)
+        (void)es_check_missing_events(db, &range, question, es_cursor_locations(cursor),
+                                      false); /* the audience keeps it */
 }
 
 int cmd_tail_follow(esdb *db, struct tail *t) {
@@ -400,11 +435,10 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     if ((t->cursor_file || cmd_is_served()) &&
         (status = cmd_tail_cursor_load(db, t->cursor_file, &t->has_cursor, &t->saved)) != 0)
         return status;
+    t->q.flags |= cmd_has("no-archive") ? 0 : ESDB_WITH_ARCHIVES;
     if ((rc = find_range(t, db, &missing, &err)) != 0)
         return cmd_report(rc, &err);
     cmd_warn_of_unix_time(db, "from");
-    if (!t->has_cursor && (rc = es_check_follower_start(db, &asked, start_of(t), &err)) != 0)
-        return cmd_report(rc, &err);
     if (!t->has_cursor && es_is_watched())
         t->unchecked_start_us = t->has_from ? t->from.epoch_us : asked.since_us;
     if ((status = cmd_tail_check_doubts()) != 0)
@@ -415,6 +449,12 @@ int cmd_tail_follow(esdb *db, struct tail *t) {
     followed.flags |= ES_STOPS_BEFORE_DOUBT;
     if ((rc = esdb_cursor_resume(db, &followed, t->has_cursor ? &t->saved : NULL, 0, &cursor, &err)) != 0)
         return cmd_report(rc, &err);
+    if (!t->has_cursor)
+        check_start(t, db, cursor);
+    if ((status = cmd_tail_check_doubts()) != 0) {
+        esdb_cursor_close(cursor);
+        return status;
+    }
     if (t->executes)
         t->status = execute(t, db, cursor);
     else if ((t->status = cmd_report(use_pipe(t), NULL)) == 0)

@@ -11,7 +11,6 @@
 #include "format/text/json_path.h"
 #include "libcore/base/advice.h"
 #include "libcore/base/warning.h"
-#include "libcore/ops/archived_search.h"
 
 #define PAUSE_US (3600 * UINT64_C(1000000)) /* even a short request may have waited so long for a queue or a retry */
 
@@ -136,19 +135,38 @@ static int report_unsearched(const struct cmd_trace_removals *r, const struct es
     return 0;
 }
 
+/* Only a merge hides all that a reader must not see, and notices missing archives. So this merges with an empty cursor. */
 static int search_archives(const struct cmd_trace_removals *r) {
-    struct es_archived_search search = {.db = r->db, .query = r->range, .open = cmd_archive_open_all};
+    struct esdb_query q = r->range, nothing = r->range;
     struct esdb_error err = {0};
+    esdb_cursor *cursor = NULL;
+    esdb_archive *archives = NULL;
+    esdb_archive_cursor *merged = NULL;
     struct esdb_event e;
-    int rc, status = 0;
 
-    search.query.where = &r->key;
-    search.query.where_count = r->key.key.at != NULL;
-    while ((rc = es_archived_search_next(&search, &e, &err)) == 0 && !belongs_to_trace(r, &e))
+    q.flags |= ESDB_ON_DEMAND;
+    q.where = &r->key;
+    q.where_count = r->key.key.at != NULL;
+    nothing.limit = 0;
+
+    int rc = esdb_range_lacks(r->db, &q, ESDB_LACK_ARCHIVED, &err);
+
+    if (rc != 1)
+        return rc == 0 ? 0 : report_unsearched(r, &err);
+    err = (struct esdb_error){0};
+    rc = cmd_archive_open_all(r->db, &archives, &err);
+    if (rc == 0)
+        rc = esdb_cursor_resume(r->db, &nothing, NULL, 0, &cursor, &err);
+    if (rc == 0)
+        rc = esdb_archive_cursor_merge(archives, &q, cursor, &merged, &err);
+    while (rc == 0 && (rc = esdb_archive_cursor_next(merged, &e, &err)) == 0 && !belongs_to_trace(r, &e))
         continue;
-    if (rc != ESDB_END)
-        status = rc == 0 ? refuse(e.stream_id) : report_unsearched(r, &err);
-    es_archived_search_release(&search);
+
+    const int status = rc == ESDB_END ? 0 : rc == 0 ? refuse(e.stream_id) : report_unsearched(r, &err);
+
+    esdb_archive_cursor_close(merged);
+    esdb_cursor_close(cursor);
+    esdb_archive_close(archives);
     return status;
 }
 
@@ -166,6 +184,34 @@ static int refuse_archived(const struct cmd_trace_removals *r, const struct esdb
     const int status = refuse_own_streams(r->db, own);
 
     return status != 0 ? status : search_archives(r);
+}
+
+/* ---- causes that the log lacks ---- */
+
+static bool is_archived(esdb *db, struct esdb_query q, struct esdb_text id) {
+    esdb_cursor *cursor = NULL;
+    struct esdb_event e;
+
+    q.flags |= ESDB_WITH_ARCHIVES;
+    q.ids = &id;
+    q.id_count = 1;
+
+    const bool is_absent =
+        esdb_cursor_resume(db, &q, NULL, 0, &cursor, NULL) == 0 && esdb_cursor_next(cursor, &e, NULL) == ESDB_END;
+
+    esdb_cursor_close(cursor);
+    return !is_absent;
+}
+
+bool cmd_trace_may_lack_cause(esdb *db, struct esdb_text id, uint64_t effect_position) {
+    struct esdb_query before;
+
+    esdb_query_init(&before);
+    before.flags = ESDB_ALL;
+    before.to_position = effect_position;
+    if (!es_is_accepted(ES_WARN_REMOVED_EVENTS) && es_may_have_destroyed_before(db, effect_position))
+        return true;
+    return !cmd_has("no-archive") && is_archived(db, before, id);
 }
 
 /* ---- the verdict ---- */

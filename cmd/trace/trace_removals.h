@@ -31,6 +31,9 @@ void cmd_trace_removals_add(struct cmd_trace_removals *r, struct esdb_text strea
 /* Gives the failure, the warning or the hint, and releases the memory. Returns an exit status. */
 int cmd_trace_removals_end(struct cmd_trace_removals *r);
 
+/* For a cause that is not in the log. Returns false if it never was, like the id of a command, or if the user accepts its loss. */
+bool cmd_trace_may_lack_cause(esdb *db, struct esdb_text id, uint64_t effect_position);
+
 /* For an id that is not in the log. Returns 0 if no archived event has it either, or else an exit status after a message. */
 int cmd_trace_refuse_archived_id(esdb *db, unsigned flags, const char *id);
 

@@ -153,25 +153,25 @@ static int not_found(const char *id, const char *what) {
 
 #define GAPS_TOLD 10u
 
-/* Causes that are not in the store: exit status 9, after messages for the first few. */
+/* Causes that a removal may have taken: exit status 9, after messages for the first few. */
 static int report_gaps(const struct cmd_trace_request *r, const esdb_trace *t) {
     struct esdb_trace_info info;
-    size_t told = 0;
+    size_t missing = 0;
 
     esdb_trace_get_info(t, &info);
-    for (size_t i = 0; i < info.gaps && told < GAPS_TOLD; i++) {
+    for (size_t i = 0; i < info.gaps; i++) {
         const struct esdb_trace_gap *g = esdb_trace_get_gap(t, i);
-        struct esdb_text id = esdb_trace_get_node(t, g->effect)->event_id;
+        const struct esdb_trace_node *effect = esdb_trace_get_node(t, g->effect);
 
-        if (g->in_store)
+        if (g->in_store || !cmd_trace_may_lack_cause(r->db, g->causation_id, effect->positions[0]))
             continue;
-        cmd_message("%.*s: its cause %.*s is not in the store", (int)id.len, id.at, (int)g->causation_id.len,
-                    g->causation_id.at);
-        told++;
+        if (missing++ < GAPS_TOLD)
+            cmd_message("%.*s: its cause %.*s is not in the store, and may have been removed",
+                        (int)effect->event_id.len, effect->event_id.at, (int)g->causation_id.len, g->causation_id.at);
     }
-    if (info.missing > told)
-        cmd_message("... and %zu more", info.missing - told);
-    return worse(report_damage(r), info.missing > 0 ? ES_EXIT_INCOMPLETE : 0);
+    if (missing > GAPS_TOLD)
+        cmd_message("... and %zu more", missing - GAPS_TOLD);
+    return worse(report_damage(r), missing > 0 ? ES_EXIT_INCOMPLETE : 0);
 }
 
 static int report_open(const struct cmd_trace_request *r, int rc, const struct esdb_error *err, const char *id) {
@@ -199,14 +199,18 @@ int cmd_trace_chain(struct cmd_trace_request *r, char **ids) {
     status = print_positions(r, c.positions, c.count);
     cmd_out_flush(cmd_stdout());
     status = worse(status, report_damage(r));
+
+    const bool is_broken = c.broken.at && cmd_trace_may_lack_cause(r->db, c.broken, c.positions[0]);
+
     if (c.is_cycle)
         cmd_message("%s: its causes form a cycle: the event at position %" PRIu64
                     " was caused by the one at position %" PRIu64,
                     ids[0], c.positions[0], c.positions[c.cycle]);
-    else if (c.broken.at)
-        cmd_message("%s: the cause of the event at position %" PRIu64 ", %.*s, is not in the store", ids[0],
-                    c.positions[0], (int)c.broken.len, c.broken.at);
-    if (c.is_cycle || c.broken.at)
+    else if (is_broken)
+        cmd_message("%s: the cause of the event at position %" PRIu64
+                    ", %.*s, is not in the store, and may have been removed",
+                    ids[0], c.positions[0], (int)c.broken.len, c.broken.at);
+    if (c.is_cycle || is_broken)
         status = worse(status, ES_EXIT_INCOMPLETE);
     esdb_chain_release(&c);
     return status;
@@ -290,12 +294,15 @@ static int open_from_event(struct cmd_trace_request *r, enum esdb_trace_what wha
 /* Says why no direct cause was printed. */
 static int report_no_cause(const struct cmd_trace_request *r, const esdb_trace *t, const char *id) {
     int64_t start = esdb_trace_find(t, fmt_text(id));
+    struct esdb_trace_info info;
 
     if (start >= 0 && esdb_trace_get_node(t, (size_t)start)->cause_count > 0) {
         cmd_message("%s: is its own cause", id);
         return ES_EXIT_INCOMPLETE;
     }
-    return r->limit > 0 ? not_found(id, "has no cause") : 0;
+    esdb_trace_get_info(t, &info);
+    return r->limit > 0 ? not_found(id, info.missing > 0 ? "its cause is not an event of the store" : "has no cause")
+                        : 0;
 }
 
 int cmd_trace_causes(struct cmd_trace_request *r, char **ids) {

@@ -333,8 +333,10 @@ static int is_archive_deleted(void *context, const struct es_removal *r, const s
 int es_archive_check_deleted(esdb_archive *a, const struct esdb_query *q, const struct es_needed_versions *needed,
                              struct esdb_error *err) {
     struct check c = {.a = a, .whole = q, .has_notes = true, .needed = needed};
-    struct es_range_check range = {
-        .reason = ESDB_LACK_REMOVED, .is_archive_deleted = is_archive_deleted, .context = &c};
+    struct es_range_check range = {.reason = ESDB_LACK_REMOVED,
+                                   .question = needed->question,
+                                   .is_archive_deleted = is_archive_deleted,
+                                   .context = &c};
     int rc = es_archive_notes_load(a->db, &c.notes, err);
     if (rc == 0 && c.notes.deletions.len > 0)
         rc = es_range_check(a->db, q, &range, err);

@@ -3,6 +3,7 @@
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/archive/archive_successor.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/store/store.h"
 #include "libcore/stream/origin.h"
 
 /* A damaged archive may be deleted, unless it is known to be another store's. */
@@ -41,7 +42,7 @@ static int record(esdb *db, const struct es_archive_entry *e, bool has_copies, s
         return rc;
     if (db->settings.replicated && d.to >= tombstones.truncated_before) /* the rest may be archived again */
         d.to = tombstones.truncated_before - 1;
-    if (!(db->flags & ESDB_APPEND) && (rc = esdb_open(db->path, ESDB_APPEND, &writer, err)) < 0)
+    if (!(db->flags & ESDB_APPEND) && (rc = es_open(db->path, ESDB_APPEND, &writer, err)) < 0)
         return rc;
     rc = es_archive_append_deletion(writer, &d, err);
     if (writer != db)
@@ -95,7 +96,7 @@ static int note_copies(esdb_archive *a, const struct es_archive_rules *rules, co
     const uint64_t stream = es_origin_name(a->db->settings.user.store_id, ES_ARCHIVE_STREAM(e));
     struct es_evidence copies = {0};
     esdb *writer;
-    int rc = esdb_open(a->db->path, ESDB_APPEND, &writer, NULL);
+    int rc = es_open(a->db->path, ESDB_APPEND, &writer, NULL);
     if (rc < 0)
         return rc;
     es_evidence_want(&copies, a->db, e);

@@ -12,7 +12,7 @@ struct es_old_archive {
     const struct es_archive_entry *entry; /* valid as long as the expiry */
     uint64_t last_position, last_epoch_us;
     bool is_deleted;
-    bool is_needed; /* by a saved state; see retention/needed_archives.h */
+    bool is_needed; /* by a reader; see retention/needed_archives.h */
 };
 
 struct es_expiry {

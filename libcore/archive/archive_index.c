@@ -6,15 +6,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "format/archive_hashes.h"
 #include "format/checksum.h"
 #include "libcore/archive/archive_expiry.h"
+#include "libcore/base/each.h"
 #include "libcore/index/copy_source.h"
 #include "libcore/os/archive_calls.h"
 #include "libcore/os/calls.h"
 
 #define OWN_FILE "archives"
+#define HASHES_PER_EVENT 2 /* unless it is a link's copy */
 #define NO_STAMP 0
 #define REMOVED_STAMP 1
 #define WHOLE_STREAM UINT64_MAX /* in place of a version */
@@ -174,14 +177,18 @@ struct known_places {
     struct es_archive_notes notes;
 };
 
+static bool is_of_other_place(const char *file) {
+    if (!fmt_begins(file, OWN_FILE "-"))
+        return false;
+    const char *hash = file + FMT_LEN(OWN_FILE "-");
+    return strspn(hash, "0123456789abcdef") == 16 && hash[16] == '\0';
+}
+
 static int drop_if_unknown(void *context, const char *file) {
     const struct known_places *known = context;
     const struct es_archive_place *p;
     char name[ES_NAME_SIZE];
-    if (!fmt_begins(file, OWN_FILE "-"))
-        return 0;
-    const char *hash = file + FMT_LEN(OWN_FILE "-");
-    if (strspn(hash, "0123456789abcdef") != 16 || hash[16] != '\0')
+    if (!is_of_other_place(file))
         return 0;
     for (size_t i = 0; (p = es_archive_place_at(&known->notes, i)); i++) {
         name_file_of(p->where, name);
@@ -208,10 +215,10 @@ static struct fmt_archive_hashes *find_record(const struct es_archive_search *s,
     return NULL;
 }
 
-static void read_file(struct es_archive_search *s, const char *name) {
+static void read_file(struct es_archive_search *s, const esdb *db, const char *name) {
     struct fmt_archive_hashes r;
     struct stat st;
-    int fd = es_openat_stat(s->a->db->tables, name, O_RDONLY, 0, &st);
+    int fd = es_openat_stat(db->tables, name, O_RDONLY, 0, &st);
     if (fd < 0)
         return;
     if (st.st_size > 0 && es_mmap(fd, (size_t)st.st_size, false, &s->map) == 0)
@@ -296,7 +303,7 @@ static int load(struct es_archive_search *s, struct esdb_error *err) {
     int rc = es_archive_keys(s->a, add_key, &s->keys, err);
     if (rc < 0 || !name_file(s->a, name))
         return rc;
-    read_file(s, name);
+    read_file(s, s->a->db, name);
     s->seems_absent = !s->a->own && !lists_archives(s) && !was_emptied(s, name) && es_archive_is_noted(s->a) &&
                       !es_expiry_has_emptied(s->a);
     if (!s->seems_absent && size_of_listed(s) < s->size)
@@ -378,7 +385,7 @@ void es_archive_search_release(struct es_archive_search *s) {
         es_archive_index_prune(s->a);
 }
 
-static bool record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
+bool es_archive_record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
     size_t count;
     const uint32_t *wanted = hashes_of(set, &count);
     return r->stamp == NO_STAMP || set->failed || fmt_archive_hashes_have_any(r, wanted, count);
@@ -398,7 +405,8 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
     enum es_archive_owner owner;
     if (es_archive_load_own(s->a, key, take_event, &set, &m, &owner, NULL) == 0)
         add_record(s->a, key, may_rely_on(s->a, &m) ? stamp : NO_STAMP, &set, &record);
-    const bool matches = !fmt_archive_hashes_decode(record.at, record.len, &r) || record_matches(&s->wanted, &r);
+    const bool matches =
+        !fmt_archive_hashes_decode(record.at, record.len, &r) || es_archive_record_matches(&s->wanted, &r);
     es_archive_manifest_release(&m);
     es_buffer_release(&set);
     es_buffer_release(&record);
@@ -407,7 +415,7 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
 
 bool es_archive_key_lacks(const struct es_archive_search *s, const char *key, const struct es_buffer *set) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    return r && r->count > 0 && !record_matches(set, r);
+    return r && r->count > 0 && !es_archive_record_matches(set, r);
 }
 
 bool es_archive_may_match(struct es_archive_search *s, const char *key) {
@@ -418,7 +426,7 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
         return true;
     const uint64_t stamp = stamp_of(s->a, key);
     const bool is_current = r && r->stamp == stamp;
-    if (is_current && !record_matches(&s->wanted, r))
+    if (is_current && !es_archive_record_matches(&s->wanted, r))
         return false;
     /* Behind a command, another node or an older esdb may have erased the event already. Its hashes must go then. */
     if (is_current && !s->a->command)
@@ -431,7 +439,7 @@ void es_archive_index_read(struct es_archive_search *s) {
     char name[ES_NAME_SIZE];
     es_hashes_sort(&s->wanted);
     if (name_file(s->a, name))
-        read_file(s, name);
+        read_file(s, s->a->db, name);
 }
 
 bool es_archive_index_knows(const struct es_archive_search *s, const char *key) {
@@ -441,5 +449,68 @@ bool es_archive_index_knows(const struct es_archive_search *s, const char *key) 
 
 bool es_archive_index_excludes(const struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    return r && r->stamp == stamp_of(s->a, key) && !record_matches(&s->wanted, r);
+    return r && r->stamp == stamp_of(s->a, key) && !es_archive_record_matches(&s->wanted, r);
+}
+
+/* ---- the indexes of all locations, without the locations ---- */
+
+static int read_if_index(void *context, const char *file) {
+    struct es_archive_indexes *all = context;
+    struct es_archive_search s = {0};
+    if (strcmp(file, OWN_FILE) != 0 && !is_of_other_place(file))
+        return 0;
+    read_file(&s, all->db, file);
+    for (ES_EACH(fmt_archive_hashes, r, s.records))
+        add_hash(&all->sizes, r->count / HASHES_PER_EVENT);
+    if (es_buffer_add(&all->files, &s, sizeof s) < 0)
+        release_memory(&s);
+    return 0;
+}
+
+void es_archive_indexes_read(struct es_archive_indexes *all, const esdb *db) {
+    size_t count, distinct = 0;
+    all->db = db;
+    if (db->tables >= 0 && !db->settings.backup)
+        (void)es_list_dir(db->tables, ".", read_if_index, all);
+    all->db = nullptr;
+    es_hashes_sort(&all->sizes);
+    uint32_t *sizes = hashes_of(&all->sizes, &count);
+    for (size_t i = 0; i < count; i++)
+        if (sizes[i] > (distinct > 0 ? sizes[distinct - 1] : 0))
+            sizes[distinct++] = sizes[i];
+    all->sizes.len = distinct * sizeof *sizes;
+}
+
+static const struct fmt_archive_hashes *find_versions(const struct es_archive_indexes *all, struct esdb_text stream,
+                                                      uint64_t from, uint64_t to) {
+    char key[FMT_ARCHIVE_KEY_ROOM];
+    const uint64_t hash = hash_of((struct esdb_text){key, fmt_archive_key(stream, from, to, key)});
+    for (ES_EACH(es_archive_search, s, all->files)) {
+        const struct fmt_archive_hashes *r = find_record(s, hash);
+        if (r && r->count > 0)
+            return r;
+    }
+    return nullptr;
+}
+
+/* A record has only the hash of its key. The key follows from the number of its events, unless some were erased. */
+const struct fmt_archive_hashes *es_archive_indexes_find(const struct es_archive_indexes *all, struct esdb_text stream,
+                                                         uint64_t to, uint64_t erased, uint64_t *from) {
+    size_t count;
+    const uint32_t *sizes = hashes_of(&all->sizes, &count);
+    uint64_t tried = 0;
+    for (size_t i = 0; i < count; i++)
+        for (uint64_t size = MAX(tried + 1, sizes[i]); size <= sizes[i] + erased && size <= to + 1; tried = size++) {
+            const struct fmt_archive_hashes *r = find_versions(all, stream, *from = to + 1 - size, to);
+            if (r)
+                return r;
+        }
+    return nullptr;
+}
+
+void es_archive_indexes_release(struct es_archive_indexes *all) {
+    for (ES_EACH(es_archive_search, s, all->files))
+        release_memory(s);
+    es_buffer_release(&all->files);
+    es_buffer_release(&all->sizes);
 }

@@ -1,10 +1,11 @@
-/* archive_index.h: tells which archives of a location cannot hold an event, so that an erasure need not open them.
+/* archive_index.h: tells which archives of a location cannot hold an event, so that an erasure or an idempotent append need not open them.
  * ARCHIVE.md section 10.
  *
  * The index is a derived file. Whatever goes wrong with it, the answer is that the archive may hold the event. */
 #ifndef ES_ARCHIVE_INDEX_H
 #define ES_ARCHIVE_INDEX_H
 
+#include "format/archive_hashes.h"
 #include "libcore/archive/archive.h"
 #include "libcore/base/hash_index.h"
 
@@ -74,5 +75,24 @@ void es_archive_index_read(struct es_archive_search *s);
 bool es_archive_index_knows(const struct es_archive_search *s, const char *key);
 /* Returns whether the file is known to have nothing that is wanted. */
 bool es_archive_index_excludes(const struct es_archive_search *s, const char *key);
+
+/* ---- the indexes of all locations, which answer also while these are away ---- */
+
+/* Zero-initialized. It keeps no handle. */
+struct es_archive_indexes {
+    const esdb *db;         /* only while they are read */
+    struct es_buffer files; /* struct es_archive_search */
+    struct es_buffer sizes; /* u32, ascending: each number of events that an archive has */
+};
+void es_archive_indexes_read(struct es_archive_indexes *all, const esdb *db);
+void es_archive_indexes_release(struct es_archive_indexes *all);
+
+/* Returns the record of the stream's archive that ends with version `to`, or NULL, and sets *from to its first version. `erased` is
+ * the number of erased versions of the stream. The record belongs to `all`. */
+const struct fmt_archive_hashes *es_archive_indexes_find(const struct es_archive_indexes *all, struct esdb_text stream,
+                                                         uint64_t to, uint64_t erased, uint64_t *from);
+
+/* Returns false if the archive certainly has nothing of the sorted set. */
+bool es_archive_record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r);
 
 #endif

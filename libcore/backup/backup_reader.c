@@ -11,6 +11,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
 #include "libcore/store/set_aside.h"
+#include "libcore/store/store.h"
 
 #define ATTEMPTS 10 /* to read a backup that keeps changing */
 #define ARCHIVES ES_ARCHIVE_FOLDER "/"
@@ -117,7 +118,7 @@ static int list_archive_folder(const struct es_backup_reader *b, struct es_buffe
     esdb *backup;
     if (es_fstatat(b->dir, ES_ARCHIVE_FOLDER, &(struct stat){0}) == -ENOENT)
         return 0;
-    int rc = esdb_open(b->where, ESDB_EXAMINE, &backup, err);
+    int rc = es_open(b->where, ESDB_EXAMINE, &backup, err);
     if (rc < 0)
         return rc;
     rc = es_key_list_of_store(backup, out, err);

@@ -8,6 +8,7 @@
 #include "libcore/index/backup_ends.h"
 #include "libcore/os/calls.h"
 #include "libcore/retention/erased_remains.h"
+#include "libcore/store/store.h"
 
 int es_backup_begin(struct es_backup_source *s, esdb *db, const struct es_backup_request *request,
                     struct esdb_error *err) {
@@ -46,7 +47,7 @@ void es_backup_choose_archives(struct es_backup_source *s, const struct es_backu
     s->drops_outside = m->no_archive && was && !was->no_archive;
     if (m->no_archive)
         return;
-    const bool can_ask = esdb_open(s->db->path, ESDB_READ, &store, NULL) == 0 && store->inode == s->db->inode;
+    const bool can_ask = es_open(s->db->path, ESDB_READ, &store, NULL) == 0 && store->inode == s->db->inode;
     m->with_archive = s->outside == ES_OUTSIDE_WANTED || (was && was->with_archive) || s->configured_archive ||
                       !can_ask || es_may_have_outside_archives(store);
     s->began_with_erased_data = m->with_archive && can_ask && es_log_may_have_erased_data(store);

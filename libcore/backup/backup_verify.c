@@ -8,6 +8,7 @@
 #include "libcore/backup/backup_archives.h"
 #include "libcore/backup/backup_gaps.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 static int find(const struct esdb_verify_options *o, struct esdb_verify_result *r, const char *file, const char *text) {
     struct esdb_finding f = {.kind = ESDB_FINDING_DAMAGE};
@@ -83,7 +84,7 @@ static int verify_settings(int dir, const struct es_backup_manifest *m, const ch
 
 static int check_gaps(const char *path, struct esdb_error *err) {
     esdb *backup;
-    int rc = esdb_open(path, ESDB_EXAMINE, &backup, err);
+    int rc = es_open(path, ESDB_EXAMINE, &backup, err);
     if (rc < 0)
         return rc;
     rc = es_backup_check_gaps(backup, NULL, err);

@@ -12,6 +12,7 @@
 #include "libcore/base/number.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 #include "libcore/stream/origin.h"
 
 #define KEPT ".kept-"
@@ -104,7 +105,7 @@ bool es_earlier_backup_is_needed(const struct es_backup_source *from, struct es_
     struct search s = {.from = from, .earlier = earlier};
     bool is_needed = true;
     if (cover_gaps(&s) == 0 && !has_lacking_archive(&s, archives) &&
-        esdb_open(from->db->path, ESDB_READ, &s.store, NULL) == 0) {
+        es_open(from->db->path, ESDB_READ, &s.store, NULL) == 0) {
         is_needed = !is_log_dispensable(&s);
         esdb_close(s.store);
     }

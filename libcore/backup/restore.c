@@ -183,7 +183,7 @@ static int open_once(struct restore *x) {
     struct es_tail tail = {0};
     bool has_proofs;
     esdb *db;
-    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
+    int rc = es_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
     rc = es_lock_append(db, x->err);
@@ -216,7 +216,7 @@ static int replace_lost_records(struct restore *x) {
     esdb *db;
     if (!x->cuts && !x->how.salvage)
         return 0;
-    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &db, x->err);
+    int rc = es_open(x->place.temporary, ESDB_APPEND, &db, x->err);
     if (rc < 0)
         return rc;
     rc = es_lost_records_replace(x->from, db, &x->end, x->how.salvage != NULL, x->how.salvage ? x->how.salvage : &told,
@@ -290,7 +290,7 @@ static int take_tombstones(struct restore *x, const char *erasures) {
                                                     .cuts = x->cuts,
                                                     .erasures = erasures,
                                                     .unread = x->original == ES_ORIGINAL ? &x->unread : NULL};
-    int rc = esdb_open(x->place.temporary, ESDB_APPEND, &x->tombstones.to, x->err);
+    int rc = es_open(x->place.temporary, ESDB_APPEND, &x->tombstones.to, x->err);
     if (rc < 0)
         return rc;
     rc = es_restore_tombstones(&x->tombstones, x->err);
@@ -309,7 +309,7 @@ static int take_tombstones_salvaging(struct restore *x) {
     char *path;
     if (asprintf(&path, "%s-erasures", x->place.temporary) < 0)
         return fail(x, -ENOMEM, "salvaging erasures");
-    int rc = esdb_open(x->how.o.erasures, ESDB_READ, &s.from, s.err);
+    int rc = es_open(x->how.o.erasures, ESDB_READ, &s.from, s.err);
     if (rc == 0)
         rc = choose_settings(&s);
     if (rc == 0) {
@@ -368,7 +368,7 @@ static void list_backup_ends(struct restore *x, const char *target) {
     for (ES_EACH(es_listed_end, end, *known))
         if (end->index < x->end.index || (end->index == x->end.index && end->checksum == x->end.checksum))
             es_buffer_add(&continued, end, sizeof *end);
-    if (continued.len > 0 && esdb_open(target, ESDB_READ, &db, NULL) == 0) {
+    if (continued.len > 0 && es_open(target, ESDB_READ, &db, NULL) == 0) {
         (void)es_backup_ends_add(db, (const void *)continued.at, continued.len / sizeof own);
         esdb_close(db);
     }
@@ -433,7 +433,7 @@ static int sum_up_losses(const struct restore *x, const char *target) {
 }
 
 static int restore(struct restore *x, const char *backup, const char *target, struct esdb_backup_result *out) {
-    int rc = esdb_open(backup, ESDB_READ, &x->from, x->err);
+    int rc = es_open(backup, ESDB_READ, &x->from, x->err);
     if (rc < 0)
         return rc;
     es_source_list_files(x->from, &x->files);

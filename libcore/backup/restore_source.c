@@ -10,6 +10,7 @@
 #include "libcore/log/read_horizon.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 
 struct segment_file {
     uint64_t name, inode;
@@ -59,7 +60,7 @@ static int read_erasures(esdb *db, struct esdb_error *err) {
 
 bool es_source_has_damaged_erasures(const char *path, struct esdb_error *why) {
     esdb *db;
-    if (esdb_open(path, ESDB_READ, &db, NULL) < 0)
+    if (es_open(path, ESDB_READ, &db, NULL) < 0)
         return false;
     const int rc = read_erasures(db, why);
     esdb_close(db);

@@ -12,6 +12,7 @@
 #include "libcore/retention/needs.h"
 #include "libcore/retention/replay_erasures.h"
 #include "libcore/retention/stranded.h"
+#include "libcore/store/store.h"
 #include "libcore/token/access.h"
 
 struct replay {
@@ -93,7 +94,7 @@ static int take_erasures_of(struct replay *r, esdb *from, bool is_newest, struct
 static int take_erasures_at(struct replay *r, const char *path, bool is_newest, struct esdb_error *err) {
     struct esdb_error why = {0};
     esdb *other = NULL;
-    int rc = esdb_open(path, ESDB_READ, &other, err);
+    int rc = es_open(path, ESDB_READ, &other, err);
     if (rc == 0 && es_check_up_to_date(other, ES_NODE_CATCH_UP_MS, &why) != 0)
         es_warn(ES_WARN_STALE_NODE, "the newest erasures and revocations of the cluster may not be repeated: %s",
                 why.text);

@@ -111,6 +111,7 @@ static const struct meaning {
     {ESDB_EUNKNOWN, ES_EXIT_UNKNOWN, "outcome unknown"},
     {ESDB_EPOISONED, ES_EXIT_SYSTEM, "store is poisoned by an earlier I/O error"},
     {ESDB_ENEEDED, ES_EXIT_INCOMPLETE, "a reader still needs the events"},
+    {ESDB_EMISSING, ES_EXIT_INCOMPLETE, "an archive is missing"},
     {ESDB_EHISTORY, ES_EXIT_INCOMPLETE, "another history of the store"},
     {ESDB_EINCOMPLETE, ES_EXIT_INCOMPLETE, "events that are needed were removed"},
     {ESDB_ESELECT, ES_EXIT_INVALID, "the expression failed on an event"},

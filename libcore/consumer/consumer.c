@@ -14,6 +14,7 @@
 #include "libcore/observe/pressure_level.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/hidden.h"
+#include "libcore/subscription/subscription.h"
 
 #define LOOK_MS 2     /* less than it takes to replace a store, and to erase an event in the new one */
 #define TRUST_MS 1000 /* appenders may know the store by its new path: their checks replace ours only so long */
@@ -115,6 +116,12 @@ int es_consumer_check_store(struct es_consumer *c) {
     return rc;
 }
 
+unsigned es_consumer_archive_flag(const struct es_consumer *c) {
+    if (c->sub && !es_consumer_seeks(c))
+        return es_sub_archive_flag(c->sub);
+    return es_consumer_seek_flags(c) & ESDB_NO_ARCHIVE ? 0 : ESDB_WITH_ARCHIVES;
+}
+
 /* The cursor may serve several checkpoints, so earlier removals are left to es_consumer_check_removals(). */
 int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
     struct esdb_bookmark from = {.position = from_position, .checked = UINT64_MAX};
@@ -129,7 +136,7 @@ int es_consumer_open_cursor(struct es_consumer *c, uint64_t from_position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
-    q.flags |= ESDB_FOLLOW | ES_STOPS_BEFORE_DOUBT;
+    q.flags |= ESDB_FOLLOW | ES_STOPS_BEFORE_DOUBT | es_consumer_archive_flag(c);
     q.from_position = from_position;
     if (c->until > 0)
         q.to_position = c->until - 1;

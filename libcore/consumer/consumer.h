@@ -126,6 +126,9 @@ static inline bool es_consumer_seeks(const struct es_consumer *c) {
     return c->o->change && c->o->seek && !c->has_created;
 }
 
+/* Returns the flag for its cursors. A dry run may have no subscription yet, or be about to move it. */
+unsigned es_consumer_archive_flag(const struct es_consumer *c);
+
 static inline unsigned es_consumer_seek_flags(const struct es_consumer *c) {
     return c->ignores_archives || (c->o->query && c->o->query->flags & ESDB_NO_ARCHIVE) ? ESDB_NO_ARCHIVE : 0;
 }

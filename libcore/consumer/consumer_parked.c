@@ -282,7 +282,7 @@ bool es_consumer_serves(const struct es_consumer *c, struct esdb_text stream_id)
     return is_in_partition(c, stream_id);
 }
 
-static int open_filter(struct es_consumer *c, uint64_t position) {
+static int open_filter(struct es_consumer *c, uint64_t position, unsigned flags) {
     esdb_selector *selector;
     int rc = esdb_selector_read(fmt_text(c->selector), &selector, &c->err);
 
@@ -291,19 +291,36 @@ static int open_filter(struct es_consumer *c, uint64_t position) {
 
     struct esdb_query q = *esdb_selector_query(selector);
 
-    q.flags |= ESDB_FOLLOW | ES_OMITS_SILENTLY;
+    q.flags |= ESDB_FOLLOW | ES_OMITS_SILENTLY | flags;
     q.from_position = q.to_position = position;
     rc = esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_REMOVALS, &c->retries.filter, &c->err);
     esdb_selector_close(selector);
     return rc;
 }
 
+/* Returns as es_cursor_test(), which only knows the log. */
+static int select_archived(struct es_consumer *c, uint64_t position) {
+    struct esdb_error why = {0};
+    struct esdb_event e;
+
+    close_filter(&c->retries);
+
+    int rc = open_filter(c, position, ESDB_WITH_ARCHIVES);
+
+    if (rc == 0 && (rc = esdb_cursor_next(c->retries.filter, &e, &why)) != ESDB_ESELECT)
+        es_pass_on(&c->err, rc, &why);
+    close_filter(&c->retries);
+    return rc;
+}
+
 /* 0: the event matches, or the selector fails on it again. ES_UNSELECTED: it does not match. */
 static int select_again(struct es_consumer *c, uint64_t position) {
-    int rc = c->retries.filter ? 0 : open_filter(c, position);
+    int rc = c->retries.filter ? 0 : open_filter(c, position, 0);
 
     if (rc == 0)
         rc = es_cursor_test(c->retries.filter, position, &c->err);
+    if (rc == ESDB_END && es_consumer_may_find_archived(c, position))
+        rc = select_archived(c, position);
     if (rc == 0 || rc == ESDB_ESELECT)
         return 0;
     if (rc == ESDB_END)

@@ -9,6 +9,7 @@
  *
  * For a strict consumer, a removal is always a warning, at which it stops. */
 #include "libcore/consumer/consumer.h"
+#include "libcore/query/cursor_archives.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/subscription/subscription.h"
@@ -22,6 +23,7 @@ static int find_removals(struct es_consumer *c, struct esdb_query *q, struct esd
     esdb_cursor *cursor;
 
     q->limit = 0;
+    q->flags |= es_consumer_archive_flag(c);
 
     int rc = esdb_cursor_resume(c->db, q, b, 0, &cursor, &c->err);
 
@@ -206,15 +208,22 @@ int es_consumer_pass_unselected(struct es_consumer *c, const struct esdb_event *
     return rc == 0 ? ES_UNSELECTED : ESDB_PAUSED;
 }
 
+static int read_one(struct es_consumer *c, const struct esdb_query *q, esdb_cursor **cursor, struct esdb_event *e) {
+    esdb_cursor_close(*cursor);
+    *cursor = NULL;
+
+    int rc = esdb_cursor_resume(c->db, q, NULL, 0, cursor, &c->err);
+
+    return rc != 0 ? rc : esdb_cursor_next(*cursor, e, &c->err);
+}
+
 int es_consumer_read_again(struct es_consumer *c, uint64_t position, esdb_cursor **cursor, struct esdb_event *e) {
     struct esdb_query q;
 
     es_cursor_query_again(c->cursor, &q);
     q.from_position = q.to_position = position;
-    esdb_cursor_close(*cursor);
-    *cursor = NULL;
 
-    int rc = esdb_cursor_resume(c->db, &q, NULL, 0, cursor, &c->err);
+    const int rc = read_one(c, &q, cursor, e);
 
-    return rc != 0 ? rc : esdb_cursor_next(*cursor, e, &c->err);
+    return rc == ESDB_END && es_cursor_query_archives_again(c->cursor, &q) ? read_one(c, &q, cursor, e) : rc;
 }

@@ -21,8 +21,7 @@ static int assume_start(struct es_consumer *c) {
 
     c->sub->record.parts = 0;
     state->parked_before_seek = UINT64_MAX;
-    if (rc == 0)
-        rc = es_sub_check_replay(c->sub, c->o->query, state->position, es_consumer_seek_flags(c), &c->err);
+    c->sub->record.reads_archives = !(es_consumer_seek_flags(c) & ESDB_NO_ARCHIVE);
     return rc != 0 ? rc : es_sub_check_start(c->sub, state->position, &state->checked, &c->err);
 }
 

@@ -2,7 +2,9 @@
  *
  * A new cursor checks the whole frame of its first event. Events that follow each other closely therefore share one, as long as it
  * shows the log as it is now. Workers take events out of order, so one that this cursor has passed is read through the index of its
- * stream, which checks only that event. */
+ * stream, which checks only that event.
+ *
+ * An event that the log lacks may be archived. Unpacking its archive for it alone would be slow, so its neighbours are kept too. */
 #ifndef ES_CONSUMER_REREADER_H
 #define ES_CONSUMER_REREADER_H
 
@@ -15,7 +17,16 @@ struct es_rereader {
     uint64_t end, opened_ms; /* of the log, and the time, when it was opened */
     uint64_t asked, limit;   /* it can give the events after the first position and before the second */
     struct esdb_event found; /* the first at or after `asked`; position `limit`: there is none */
+    struct es_reread_archives {
+        struct es_buffer copies;
+        struct es_buffer places; /* the position of each copy, and its offset */
+        uint64_t from, limit;    /* the positions that they cover; equal: none */
+        uint64_t end;            /* of the log when they were read */
+    } archived;
 };
+
+/* Returns whether the consumer reads archives, and these may have the event at the position. */
+bool es_consumer_may_find_archived(const struct es_consumer *c, uint64_t position);
 
 /* As es_consumer_read_again(). *e is valid until the next call. */
 int es_reread(struct es_rereader *r, struct es_consumer *c, uint64_t position, struct esdb_event *e);

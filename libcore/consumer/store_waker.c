@@ -10,6 +10,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/os/descriptors.h"
 #include "libcore/os/thread.h"
+#include "libcore/store/store.h"
 
 enum { SLICE_MS = 1000, AGAIN_MS = 10 };
 
@@ -84,7 +85,7 @@ int es_waker_start(const esdb *db, struct es_waker **out) {
         return -ENOMEM;
     *w = (struct es_waker){.fd = -1, .mutex = PTHREAD_MUTEX_INITIALIZER, .work = PTHREAD_COND_INITIALIZER};
 
-    int rc = esdb_open(esdb_path(db), ESDB_READ, &w->db, NULL);
+    int rc = es_open(esdb_path(db), ESDB_READ, &w->db, NULL);
 
     if (rc == 0 && (w->fd = es_above_stdio(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))) < 0)
         rc = -errno;

@@ -82,6 +82,11 @@ ESDB_API int esdb_archive_verify(esdb_archive *a, const char *key, struct esdb_a
 typedef struct esdb_archive_cursor esdb_archive_cursor;
 ESDB_API int esdb_archive_cursor_open(esdb_archive *a, const struct esdb_query *q, esdb_archive_cursor **out,
                                       struct esdb_error *err);
+/* Lets a cursor that has not been read yet include the archives of `a`, as ESDB_WITH_ARCHIVES does for the store's own locations.
+ * `q` is its query, without that flag, and is copied; its from_position must not precede the cursor's bookmark.
+ * `a` is borrowed until the cursor is closed. After a failure, close the cursor. */
+ESDB_API int esdb_cursor_add_archives(esdb_cursor *c, const struct esdb_query *q, esdb_archive *a,
+                                      struct esdb_error *err);
 /* Opens a cursor over the events of the store and of its archives, each once, as with ESDB_AS_SHOWN. `stored` is a
  * cursor for the same query that was opened before; it, a and the pointers of q are borrowed until *out is closed. The
  * reports of `stored` are passed on; if it reports ESDB_ESELECT (esdb_cursor_resume), so do archived events.

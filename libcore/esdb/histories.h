@@ -45,7 +45,7 @@ ESDB_API int esdb_past_is_whole_archived(esdb *db, struct esdb_archive *a, const
  * because they were never archived, are elsewhere, or were deleted. 0: no. 1: yes; err->text says so for the first such stream. */
 ESDB_API int esdb_archive_range_lacks(struct esdb_archive *a, const struct esdb_query *q, struct esdb_error *err);
 
-/* Returns whether a read needs archived events, and so must use esdb_archive_cursor_merge(); true if in doubt. It opens no archive,
+/* Returns whether a read needs archived events, as a cursor with ESDB_WITH_ARCHIVES does by itself; true if in doubt. It opens no archive,
  * but may read the log to see whether that fills the limit. Open the cursor first, which reports what is removed later. */
 ESDB_API bool esdb_query_needs_archives(esdb *db, const struct esdb_query *q);
 
@@ -53,5 +53,8 @@ ESDB_API bool esdb_query_needs_archives(esdb *db, const struct esdb_query *q);
  * it needs events that were destroyed or lost, and the audience does not accept that. a: the archives that it reads, or NULL. */
 ESDB_API int esdb_query_check_missing(esdb *db, const struct esdb_query *q, struct esdb_archive *a, bool decides,
                                       struct esdb_error *err);
+
+/* The same for a read without a start, which asks about what is left, unless it ends before the last destroyed event. */
+ESDB_API int esdb_query_check_end(esdb *db, const struct esdb_query *q, struct esdb_archive *a, struct esdb_error *err);
 
 #endif

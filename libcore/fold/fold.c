@@ -457,7 +457,7 @@ int esdb_fold_next(esdb_fold *f, struct esdb_fold_result *out, struct esdb_error
     if (f->next == f->count)
         return ESDB_END;
     const struct es_fold_state *s = &f->state[f->order[f->next]];
-    if (s->missing) {
+    if (s->missing && !f->accepts_removals) {
         f->next++;
         return lacks_events(f, s, err);
     }

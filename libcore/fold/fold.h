@@ -7,7 +7,7 @@
  *   keep_state.h   a changed fold takes over a saved state
  *   fold_signature.c  how a state was made, and which snapshots fit
  *   fold_zone.c    the time zone on which a state depends
- *   fold_archives.h   whether a fold reads archives
+ *   fold_archives.c   whether a fold reads archives
  *   fold_warning.c why a result is refused, or may not be what was asked for
  *   fold_named.c   a state that is kept under a name, with its position
  *   fold_path.c    numbers at a path (ESDB_FOLD_SUM)
@@ -23,9 +23,9 @@
 #include "libcore/filter/libjq/jq_queue.h"
 #include "libcore/filter/native/mixed_types.h"
 #include "libcore/filter/native/path.h"
-#include "libcore/fold/fold_archives.h"
 #include "libcore/fold/keep_state.h"
 #include "libcore/fold/tagged.h"
+#include "libcore/query/cursor_archives.h"
 #include "libcore/query/preparer.h"
 #include "libcore/snapshot/identity.h"
 
@@ -78,18 +78,12 @@ struct es_fold_state {
     };
 };
 
-/* Merges archived events with those of a cursor (archive/cursor/archive_fold.c). All zero: the fold cannot read archives. */
+/* All zero: the fold does not read archives. */
 struct es_fold_archive {
-    void *source;             /* NULL: none are read */
-    es_archive_opener opener; /* NULL: `source` is borrowed */
-    void (*release)(esdb_archive *source);
+    bool is_wanted;
+    esdb_archive *source;                  /* NULL: none are read */
+    void (*release)(esdb_archive *source); /* NULL: `source` is borrowed */
     uint64_t until_us;
-    int (*open)(const struct es_fold_archive *a, const struct esdb_query *q, esdb_cursor *stored, void **cursor,
-                struct esdb_error *err);
-    int (*next)(void *cursor, struct esdb_event *out, struct esdb_error *err);
-    void (*close)(void *cursor);
-    int (*check_deleted)(esdb_archive *source, const struct esdb_query *q, const struct es_needed_versions *needed,
-                         struct esdb_error *err);
 };
 
 /* Is told of each event that contains data of others (copies.h), unless `note` is NULL. */
@@ -136,6 +130,7 @@ struct esdb_fold {
     char zone[32];         /* the part of its signature that names the time zone; empty: its states depend on none */
     bool is_projection;
     bool accepts_losses;   /* it was opened with ESDB_FOLD_NO_SNAPSHOTS, which a projection may also set by itself */
+    bool accepts_removals; /* its user has accepted "removed-events", and nothing is to be saved */
     bool knows_removals;   /* a projection makes sure by itself that it lacks no removed events */
     bool may_filter_types; /* the query of a projection does */
     bool has_advised;      /* a refusal has named the way on */
@@ -314,7 +309,7 @@ int es_fold_check_takeover(esdb_fold *f, esdb *db, struct esdb_text stream, cons
 /* These refuse a fold that lacks events of `q`: because retention or a truncation has removed them, because their archives were
  * deleted, or because a salvage has left a gap. A state of each stream is refused alone for a gap, by esdb_fold_next(). */
 int es_fold_check_removals(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
-int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err);
+int es_fold_check_archives(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err);
 
 /* Why a saved state has become wrong, although a rebuild can mend it. */

@@ -1,4 +1,4 @@
-/* fold_archives.c: see fold_archives.h. */
+/* fold_archives.c: a fold reads archives if, and only if, an event that it selects and that no snapshot covers may be in them. */
 #include <sys/param.h>
 
 #include "libcore/fold/fold.h"
@@ -65,15 +65,13 @@ static int find_removed(const esdb_fold *f, esdb *db, const struct esdb_query *q
 
 static int open_if_needed(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
-    esdb_archive *archive = NULL;
-    if (f->archive.source || !f->archive.opener || f->flags & ESDB_FOLD_NO_ARCHIVES)
+    if (f->archive.source || !f->archive.is_wanted || f->flags & ESDB_FOLD_NO_ARCHIVES)
         return 0;
-    int rc = find_removed(f, db, q, true, &what);
+    const int rc = find_removed(f, db, q, true, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
-    rc = f->archive.opener(db, &archive, err);
-    f->archive.source = archive;
-    return rc;
+    f->archive.release = db->archive_access.reader->close_locations;
+    return es_open_archive_locations(db, &f->archive.source, err);
 }
 
 int es_fold_provide_events(esdb_fold *f, esdb *db, const struct esdb_query *q, const struct esdb_text *names,
@@ -87,7 +85,7 @@ int es_fold_provide_events(esdb_fold *f, esdb *db, const struct esdb_query *q, c
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
     rc = open_if_needed(f, db, q, err);
-    if (rc != 0 || are_lacks_known || f->accepts_losses || f->knows_removals)
+    if (rc != 0 || are_lacks_known || f->accepts_losses || f->accepts_removals || f->knows_removals)
         return rc;
     return es_fold_check_removals(f, db, q, err);
 }
@@ -102,14 +100,26 @@ void es_fold_excuse_hidden_copies(esdb_fold *f, esdb *db, const struct esdb_quer
         one.to_version = q->to_version;
         if (s->missing > 0 && fmt_is_link_stream(stream) && es_range_check(db, &one, &destroyed, NULL) == 0 &&
             !destroyed.has_met_damage &&
-            f->archive.check_deleted(f->archive.source, &one, &(struct es_needed_versions){0}, NULL) == 0)
+            db->archive_access.reader->check_deleted(f->archive.source, &one, &(struct es_needed_versions){0}, NULL) ==
+                0)
             s->missing = 0;
     }
 }
 
 void es_fold_release_archives(esdb_fold *f) {
-    if (!f->archive.opener)
+    if (!f->archive.release)
         return;
     f->archive.release(f->archive.source);
     f->archive.source = NULL;
+}
+
+void esdb_fold_use_archive(esdb_fold *f, esdb_archive *a, uint64_t until_us) {
+    es_fold_release_archives(f);
+    f->archive = (struct es_fold_archive){
+        .is_wanted = a != NULL, .source = f->flags & ESDB_FOLD_NO_ARCHIVES ? NULL : a, .until_us = until_us};
+}
+
+void esdb_fold_search_archives(esdb_fold *f, uint64_t until_us) {
+    es_fold_release_archives(f);
+    f->archive = (struct es_fold_archive){.is_wanted = true, .until_us = until_us};
 }

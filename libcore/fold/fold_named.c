@@ -200,7 +200,7 @@ static bool has_lost_only_other_types(const struct named *n, bool reads_archives
 /* ESDB_EINCOMPLETE: events that a rebuild needs are gone. */
 static int check_rebuildable(const struct named *n, struct esdb_error *err) {
     const esdb_fold *f = n->fold;
-    const bool reads_archives = f->archive.open && !(f->flags & ESDB_FOLD_NO_ARCHIVES);
+    const bool reads_archives = f->archive.is_wanted && !(f->flags & ESDB_FOLD_NO_ARCHIVES);
     struct esdb_error why = {0};
     const int rc = es_projection_check_whole(n->db, n->made.query, n->sub->record.made_since, reads_archives,
                                              recreated_link(n), &why);

@@ -100,22 +100,20 @@ static int take_event(esdb_fold *f, const struct esdb_event *e, struct esdb_erro
         return es_fail(err, -ENOMEM, "fold");
     struct es_fold_state *s = &f->state[n];
     s->missing -= s->missing > 0 && e->version < s->lacks;
-    if (e->version < s->begin || (s->missing && !f->archive.source))
+    if (e->version < s->begin || (s->missing && !f->archive.source && !f->accepts_removals))
         return 0;
     if (es_fold_note_type(f, s, e->event_type) < 0)
         return es_fail(err, -ENOMEM, "fold");
     return es_fold_event(f, n, e, err);
 }
 
-/* merged: the cursor that adds archived events to `stored`; NULL: none. */
-static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void *merged,
-                       struct esdb_error *err) {
+static int fold_events(esdb_fold *f, const struct esdb_query *q, esdb_cursor *cursor, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct esdb_event e = {.position = UINT64_MAX};
     int rc = 0;
     for (uint64_t n = 1; rc == 0; n++) {
-        rc = merged ? f->archive.next(merged, &e, &why) : esdb_cursor_next(stored, &e, &why);
-        if (rc == ESDB_EINVALID && merged && e.position == why.offset)
+        rc = esdb_cursor_next(cursor, &e, &why);
+        if (rc == ESDB_EINVALID && f->archive.source && e.position == why.offset)
             es_fold_note_skipped(f, fmt_text(why.stream_id), e.version);
         if (rc == ESDB_ESELECT || rc == ESDB_EINVALID) {
             rc = es_fold_skip(f, why.text, err);
@@ -150,18 +148,20 @@ static void name_invalid_event(const esdb_fold *f, esdb *db, char text[sizeof f-
     (void)es_each_event(db, &q, put_stream_first, text, NULL);
 }
 
-static int open_merged(esdb_fold *f, const struct esdb_query *q, esdb_cursor *stored, void **merged,
-                       struct esdb_error *err) {
+/* A missing archive is reported first, because a reducer might fail on what is left, and hide the cause. */
+static int add_archives(esdb_fold *f, esdb *db, struct esdb_query q, esdb_cursor *cursor, struct esdb_error *err) {
     struct esdb_error what = {0};
-    const int rc = f->archive.open(&f->archive, q, stored, merged, &what);
-    if (rc == ESDB_EINCOMPLETE)
+    q.until_us = MIN(q.until_us, f->archive.until_us);
+    int rc = esdb_cursor_add_archives(cursor, &q, f->archive.source, &what);
+    if (rc == 0 && es_cursor_merged(cursor))
+        rc = db->archive_access.reader->is_whole(es_cursor_merged(cursor), &what);
+    if (rc == 1)
         return es_fold_refuse(f, &what, "--with-archive=WHERE reads the archives in the location WHERE", err);
     return es_pass_on(err, rc, &what);
 }
 
 static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *stored;
-    void *merged = NULL;
     struct esdb_bookmark from = {.position = q->from_position};
     int rc = esdb_cursor_resume(db, q, es_fold_cursor_reports_removals(f) ? &from : NULL, 0, &stored, err);
     if (rc < 0)
@@ -169,11 +169,9 @@ static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
     if (f->resumes)
         es_format_check_include_earlier(&stored->filter);
     if (f->archive.source)
-        rc = open_merged(f, q, stored, &merged, err);
+        rc = add_archives(f, db, *q, stored, err);
     if (rc == 0)
-        rc = fold_events(f, q, stored, merged, err);
-    if (merged)
-        f->archive.close(merged);
+        rc = fold_events(f, q, stored, err);
     esdb_cursor_close(stored);
     if (f->skipped.count > 0)
         name_invalid_event(f, db, f->skipped.text);
@@ -248,6 +246,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
     struct esdb_query rest = now;
     f->one = !per_stream;
     f->savable = resumable;
+    f->accepts_removals =
+        !f->is_projection && !(f->flags & ESDB_FOLD_WILL_SAVE) && es_is_accepted(ES_WARN_REMOVED_EVENTS);
     if (!resumable && (f->flags & ESDB_FOLD_WILL_SAVE || f->former_kind.at))
         return es_fold_refuse_snapshots(f->flags & ESDB_FOLD_WILL_SAVE ? "saving" : "continuing from", err);
     if (resumable && q->flags & ESDB_UPCAST)
@@ -278,8 +278,8 @@ static int read_all(esdb_fold *f, esdb *db, const struct esdb_query *q, struct e
         rc = complete(f, db, names, count, err);
     if (rc == 0 && takes_streams_whole && f->count > 0)
         rc = count_erased_after(f, db, filter, q->to_version, err);
-    if (rc == 0 && !f->accepts_losses && f->archive.source)
-        rc = es_fold_check_archives(f, &now, err);
+    if (rc == 0 && !f->accepts_losses && !f->accepts_removals && f->archive.source)
+        rc = es_fold_check_archives(f, db, &now, err);
     if (rc == 0 && !f->accepts_losses)
         rc = es_fold_check_losses(f, db, &now, err);
     return rc == 0 ? offer_ways_on(f, db, &now, err) : rc;
@@ -312,6 +312,7 @@ int esdb_fold_read(esdb_fold *f, esdb *db, const struct esdb_query *q, struct es
     if (rc < 0)
         es_fail(err, rc, "fold");
     struct esdb_query whole = *q;
+    whole.flags &= ~(unsigned)ESDB_WITH_ARCHIVES; /* a fold decides by itself which archives it needs */
     if (rc == 0 && names && count == 1 && fmt_is_link_stream(names[0]))
         rc = widen_link_query(db, names[0], &whole, err);
     if (rc == 0)

@@ -118,9 +118,10 @@ static int refuse_removal(esdb_fold *f, const struct esdb_query *q, const struct
                           struct esdb_error *err) {
     char advice[ADVICE_ROOM];
     if (!f->advises_options)
-        return refuse_with(what, "ESDB_FOLD_NO_SNAPSHOTS, or snapshot=False in Python, accepts that", err);
-    snprintf(advice, sizeof advice, "%s--no-snapshot accepts that removed events are left out",
-             f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ");
+        return refuse_with(what, "accept the warning removed-events to leave them out", err);
+    snprintf(advice, sizeof advice, "%s%s accepts that removed events are left out",
+             f->is_projection || es_union_log_time(q->match).at ? "" : "--since selects a later range; ",
+             f->is_projection ? "--no-snapshot" : "--no-warn removed-events");
     return es_fold_refuse(f, what, advice, err);
 }
 
@@ -142,7 +143,7 @@ static uint64_t first_needed(const void *fold, struct esdb_text stream) {
     return es_fold_first_needed(fold, stream);
 }
 
-int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb_error *err) {
+int es_fold_check_archives(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
     struct esdb_query then = *q;
     for (size_t i = 0; i < f->count; i++)
@@ -150,8 +151,8 @@ int es_fold_check_archives(esdb_fold *f, const struct esdb_query *q, struct esdb
             return 0;
     if (f->archive.until_us < then.until_us)
         then.until_us = f->archive.until_us;
-    const int rc =
-        f->archive.check_deleted(f->archive.source, &then, &(struct es_needed_versions){first_needed, f}, &what);
+    const int rc = db->archive_access.reader->check_deleted(
+        f->archive.source, &then, &(struct es_needed_versions){.first = first_needed, .context = f}, &what);
     return rc == ESDB_EINCOMPLETE ? refuse_removal(f, q, &what, err) : es_pass_on(err, rc, &what);
 }
 
@@ -165,7 +166,8 @@ static int mark_gaps(esdb_fold *f, esdb *db, const struct esdb_query *q, struct 
         one.flags = (one.flags & ~(unsigned)(ESDB_ALL | ESDB_REGEX)) | ESDB_LITERAL;
         one.streams = &stream;
         one.stream_count = 1;
-        const int rc = es_lost_versions_check(db, &one, (struct es_needed_versions){first_needed, f}, &why);
+        const int rc =
+            es_lost_versions_check(db, &one, (struct es_needed_versions){.first = first_needed, .context = f}, &why);
         if (rc < 0 && rc != ESDB_EINCOMPLETE)
             return es_pass_on(err, rc, &why);
         s->has_gap = rc == ESDB_EINCOMPLETE;
@@ -176,7 +178,7 @@ static int mark_gaps(esdb_fold *f, esdb *db, const struct esdb_query *q, struct 
 
 int es_fold_check_losses(esdb_fold *f, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     struct esdb_error what = {0};
-    int rc = es_lost_versions_check(db, q, (struct es_needed_versions){first_needed, f}, &what);
+    int rc = es_lost_versions_check(db, q, (struct es_needed_versions){.first = first_needed, .context = f}, &what);
     if (rc != ESDB_EINCOMPLETE)
         return es_pass_on(err, rc, &what);
     rc = f->one ? 0 : mark_gaps(f, db, q, err);
@@ -275,9 +277,10 @@ int es_fold_check_continued(esdb_fold *f, esdb *db, const struct esdb_query *q, 
 
 #define LINK_ADVICE "create the link again with an earlier --from; " IF_INTENDED
 
-/* Returns whether the copies of this link can take the place of all earlier ones. A link reads no archives. */
+/* Returns whether the copies of this link can take the place of all earlier ones. */
 static bool copies_all_sources(const esdb_link *l) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+    struct es_range_check check = {
+        .reason = ESDB_LACK_REMOVED, .reads_archives = l->checkpoint.reads_archives, .opens_no_archives = true};
     return l->record.start == 0 && es_range_check(l->db, esdb_selector_query(l->selector), &check, NULL) == 0;
 }
 

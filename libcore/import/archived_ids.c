@@ -6,18 +6,30 @@
 
 #include "format/checksum.h"
 #include "format/text/json_path.h"
+#include "format/tombstone_record.h"
+#include "libcore/append/append.h"
 #include "libcore/append/idempotent.h"
 #include "libcore/base/advice.h"
+#include "libcore/base/each.h"
+#include "libcore/index/tombstones.h"
 #include "libcore/log/shared_head.h"
-#include "libcore/store/range_check.h"
 
 struct name { /* a part of `names` */
     size_t at, len;
 };
 
+/* Archived versions of a stream, whose events are not in `events` yet. */
+struct part {
+    uint64_t from, to;
+    const struct fmt_archive_hashes *record; /* borrowed from the indexes; NULL: they do not know these versions */
+    bool is_wanted;
+};
+
 struct stream {
     struct name name;
-    uint64_t read_before; /* the archived versions below this one are in `events` */
+    uint64_t known_before;   /* the archived versions below this one are in `events` or in `unread` */
+    struct es_buffer unread; /* struct part, ascending */
+    struct es_buffer ids;    /* the hashes of its ids in the current batch */
 };
 
 struct event {
@@ -92,6 +104,23 @@ static int add_stream(struct es_archived_ids *a, struct esdb_text name, uint32_t
     return 0;
 }
 
+static bool is_unread(const struct stream *s, uint64_t version) {
+    const struct part *parts = (const void *)s->unread.at;
+    size_t first = 0;
+
+    for (size_t end = s->unread.len / sizeof *parts; first < end;) {
+        const size_t middle = first + (end - first) / 2;
+
+        if (version < parts[middle].from)
+            end = middle;
+        else if (version > parts[middle].to)
+            first = middle + 1;
+        else
+            return true;
+    }
+    return false;
+}
+
 static int add_event(struct es_archived_ids *a, const struct esdb_event *e) {
     struct event kept = {.id = {a->names.len, e->event_id.len},
                          .source = hash_source(e->metadata),
@@ -100,7 +129,7 @@ static int add_event(struct es_archived_ids *a, const struct esdb_event *e) {
                          .version = e->version,
                          .epoch_us = e->epoch_us};
 
-    if (!find_stream(a, e->stream_id, &kept.stream) || e->version < stream_at(a, kept.stream)->read_before)
+    if (!find_stream(a, e->stream_id, &kept.stream) || !is_unread(stream_at(a, kept.stream), e->version))
         return 0;
     if (es_hash_index_reserve(&a->event_index) < 0 || es_buffer_add_text(&a->names, e->event_id) < 0 ||
         es_buffer_add(&a->events, &kept, sizeof kept) < 0)
@@ -110,111 +139,196 @@ static int add_event(struct es_archived_ids *a, const struct esdb_event *e) {
 }
 
 static int add_events(struct es_archived_ids *a, esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    esdb_archive *archives = NULL;
-    esdb_cursor *stored = NULL;
-    esdb_archive_cursor *merged = NULL;
-    struct esdb_event e;
-    int rc = esdb_archive_open(db, NULL, ESDB_SEARCH_ARCHIVES, &archives, err);
-
-    if (rc == 0)
-        rc = esdb_cursor_open(db, q, &stored, err);
-    if (rc == 0)
-        rc = esdb_archive_cursor_merge(archives, q, stored, &merged, err);
-    while (rc == 0 && (rc = esdb_archive_cursor_next(merged, &e, err)) == 0)
-        rc = add_event(a, &e);
-    esdb_archive_cursor_close(merged);
-    esdb_cursor_close(stored);
-    esdb_archive_close(archives);
-    return rc < 0 ? es_fail(err, rc, "the ids of archived events") : 0;
-}
-
-/* ESDB_EINCOMPLETE: the range has archived events. */
-static int find_archived(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .is_for_append = true};
-
-    return es_range_check(db, q, &check, err);
-}
-
-static int add_events_if_archived(struct es_archived_ids *a, esdb *db, const struct esdb_query *q,
-                                  struct esdb_error *err) {
-    struct esdb_error found = {0}, why = {0};
-    int rc = find_archived(db, q, &found);
-
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &found);
-    rc = add_events(a, db, q, &why);
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &why);
-    return es_fail(err, rc, "cannot tell which events exist already: %s; %s", why.text,
-                   ES_ADVICE("if only the log counts, add --no-archive"));
-}
-
-/* The streams of a batch that have lost events since they were last read. */
-struct unread {
-    struct es_buffer names;   /* struct esdb_text, borrowed from the batch */
-    struct es_buffer streams; /* struct progress */
-    struct esdb_query query;  /* for these events, and perhaps more */
-};
-
-struct progress {
-    uint32_t stream;
-    uint64_t first_version; /* in the log */
-};
-
-static int note_if_unread(struct es_archived_ids *a, esdb *db, struct esdb_text name, struct unread *u,
-                          struct esdb_error *err) {
-    struct esdb_stream_info info;
     struct esdb_error why = {0};
-    const int rc = esdb_stream_info(db, name, &info, &why);
+    esdb_cursor *cursor = nullptr;
+    struct esdb_event e;
+    int rc = esdb_cursor_open(db, q, &cursor, &why);
 
-    if (rc != 0 || info.first_version == 0)
-        return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    while (rc == 0 && (rc = esdb_cursor_next(cursor, &e, &why)) == 0)
+        rc = add_event(a, &e);
+    esdb_cursor_close(cursor);
+    if (rc == ESDB_EINCOMPLETE)
+        return es_fail(err, rc, "cannot tell which events exist already: %s; %s", why.text,
+                       ES_ADVICE("if only the log counts, add --no-archive"));
+    return rc < 0 ? es_fail(err, es_pass_on(err, rc, &why), "the ids of archived events") : 0;
+}
 
-    struct progress p = {.first_version = info.first_version};
+/* Extends the query by the first run of wanted parts. Returns whether the stream has any. */
+static bool add_wanted_versions(const struct stream *s, struct esdb_query *q) {
+    bool has_begun = false;
 
-    if (add_stream(a, name, &p.stream) < 0)
-        return es_fail(err, -ENOMEM, "the ids of archived events");
-    if (stream_at(a, p.stream)->read_before >= p.first_version)
-        return 0;
-    if (es_buffer_add(&u->names, &name, sizeof name) < 0 || es_buffer_add(&u->streams, &p, sizeof p) < 0)
-        return es_fail(err, -ENOMEM, "the ids of archived events");
-    u->query.streams = (const void *)u->names.at;
-    u->query.stream_count++;
-    u->query.from_version = MIN(u->query.from_version, stream_at(a, p.stream)->read_before);
-    u->query.to_version = MAX(u->query.to_version, p.first_version - 1);
+    for (ES_EACH(part, p, s->unread)) {
+        if (has_begun && !p->is_wanted)
+            break;
+        if (!p->is_wanted)
+            continue;
+        has_begun = true;
+        q->from_version = MIN(q->from_version, p->from);
+        q->to_version = MAX(q->to_version, p->to);
+    }
+    return has_begun;
+}
+
+static void drop_read_parts(struct stream *s, const struct esdb_query *q) {
+    struct part *left = (void *)s->unread.at;
+
+    for (ES_EACH(part, p, s->unread))
+        if (p->from < q->from_version || p->to > q->to_version)
+            *left++ = *p;
+    s->unread.len = (size_t)((unsigned char *)left - s->unread.at);
+}
+
+/* One read serves all streams of the batch, since each read must list the archives. ESDB_END: no part is wanted any more. */
+static int read_some_wanted(struct es_archived_ids *a, esdb *db, const esdb_batch *b, struct esdb_error *err) {
+    struct es_buffer names = {0};
+    struct esdb_query q;
+    uint32_t number;
+
+    esdb_query_init(&q);
+    q.flags = ESDB_LITERAL | ESDB_WITH_ARCHIVES;
+    q.from_version = UINT64_MAX;
+    q.to_version = 0;
+    for (uint32_t i = 0; i < es_batch_streams(b); i++) {
+        const struct esdb_text name = es_batch_name(b, es_batch_stream_at(b, i));
+
+        if (find_stream(a, name, &number) && add_wanted_versions(stream_at(a, number), &q))
+            es_buffer_add(&names, &name, sizeof name);
+    }
+    q.streams = (const void *)names.at;
+    q.stream_count = names.len / sizeof *q.streams;
+
+    const int rc = names.failed          ? es_fail(err, -ENOMEM, "the ids of archived events")
+                   : q.stream_count == 0 ? ESDB_END
+                                         : add_events(a, db, &q, err);
+
+    for (size_t i = 0; rc == 0 && i < q.stream_count; i++)
+        if (find_stream(a, q.streams[i], &number))
+            drop_read_parts(stream_at(a, number), &q);
+    es_buffer_release(&names);
+    return rc;
+}
+
+/* ---- asking the index ---- */
+
+static uint64_t count_versions(struct esdb_text erased) {
+    uint64_t count = 0;
+
+    for (uint64_t from, to; erased.len > 0 && fmt_tombstone_next_erased(&erased, &from, &to);)
+        count += to - from + 1;
+    return count;
+}
+
+static int by_first_version(const void *a, const void *b) {
+    const struct part *x = a, *y = b;
+
+    return (x->from > y->from) - (x->from < y->from);
+}
+
+/* Divides the versions that have left the log since the last batch into parts. The cursor knows best what became of those that the
+ * index lacks; usually they were destroyed, and it opens nothing. */
+static int add_parts(struct es_archived_ids *a, esdb *db, struct esdb_text name, struct stream *s, uint64_t before,
+                     struct esdb_error *err) {
+    struct es_stream_tombstones t;
+    const int rc = es_tombstones_of(db, name, UINT64_MAX, &t, err);
+
+    if (rc != 0)
+        return rc;
+
+    const uint64_t erased = count_versions(t.erased);
+
+    if (!a->has_indexes)
+        es_archive_indexes_read(&a->indexes, db);
+    a->has_indexes = true;
+    for (uint64_t end = before; end > s->known_before;) {
+        struct part p = {.to = end - 1};
+
+        p.record = es_archive_indexes_find(&a->indexes, name, p.to, erased, &p.from);
+        if (!p.record && erased > 0 && es_tombstones_in_ranges(t.erased, --end)) /* it may lie between two archives */
+            continue;
+        end = p.from = p.record ? MAX(p.from, s->known_before) : s->known_before;
+        if (es_buffer_add(&s->unread, &p, sizeof p) < 0)
+            return es_fail(err, -ENOMEM, "the ids of archived events");
+    }
+    if (s->unread.len > 0)
+        qsort(s->unread.at, s->unread.len / sizeof(struct part), sizeof(struct part), by_first_version);
+    s->known_before = before;
     return 0;
 }
 
-static bool may_have_removals(const esdb *db) {
-    uint64_t end;
+/* Sets *has_unread if the stream has archived events that were not read yet. */
+static int note_removals(struct es_archived_ids *a, esdb *db, struct esdb_text name, bool *has_unread,
+                         struct esdb_error *err) {
+    struct esdb_stream_info info;
+    struct esdb_error why = {0};
+    uint32_t number;
+    int rc = esdb_stream_info(db, name, &info, &why);
 
-    return !es_head_tombstones(db, 0, &end) || end > 0;
+    if (rc != 0 || info.first_version == 0)
+        return rc == ESDB_ENOTFOUND ? 0 : es_pass_on(err, rc, &why);
+    if (add_stream(a, name, &number) < 0)
+        return es_fail(err, -ENOMEM, "the ids of archived events");
+
+    struct stream *s = stream_at(a, number);
+
+    if (s->known_before < info.first_version)
+        rc = add_parts(a, db, name, s, info.first_version, err);
+    *has_unread |= s->unread.len > 0;
+    return rc;
 }
 
-/* One read serves all streams of the batch, since each read must list the archives. */
+static void mark_wanted(struct es_archived_ids *a, const esdb_batch *b) {
+    uint32_t number;
+
+    for (uint32_t i = 0; i < esdb_batch_count(b); i++) {
+        const struct fmt_event e = es_batch_decode(b, i);
+
+        if (find_stream(a, e.stream_id, &number) && stream_at(a, number)->unread.len > 0)
+            es_hashes_add_id(&stream_at(a, number)->ids, e.event_id);
+    }
+    for (uint32_t i = 0; i < es_batch_streams(b); i++) {
+        if (!find_stream(a, es_batch_name(b, es_batch_stream_at(b, i)), &number))
+            continue;
+
+        struct stream *s = stream_at(a, number);
+        const bool has_ids = s->ids.len > 0 || s->ids.failed;
+
+        es_hashes_sort(&s->ids);
+        for (ES_EACH(part, p, s->unread))
+            p->is_wanted = has_ids && (!p->record || es_archive_record_matches(&s->ids, p->record));
+        es_buffer_clear(&s->ids);
+    }
+}
+
+/* Forgets all after a removal or an erasure, so that a process which runs for years asks the current index. Returns false if the store
+ * has had neither. */
+static bool may_have_removals(struct es_archived_ids *a, const esdb *db) {
+    uint64_t end;
+
+    if (!es_head_tombstones(db, 0, &end))
+        return true;
+    if (end != a->tombstones_end) {
+        es_archived_ids_release(a);
+        *a = (struct es_archived_ids){.tombstones_end = end};
+    }
+    return end > 0;
+}
+
+/* Afterwards, `events` has each archived event that shares its stream and its id with one of the batch. */
 static int catch_up(struct es_archived_ids *a, esdb *db, const esdb_batch *b, unsigned flags, struct esdb_error *err) {
-    struct unread u = {0};
+    bool has_unread = false;
     int rc = 0;
 
-    if (!(flags & ES_WITH_ARCHIVED_IDS) || !may_have_removals(db))
+    if (!(flags & ES_WITH_ARCHIVED_IDS) || !may_have_removals(a, db))
         return 0;
-    esdb_query_init(&u.query);
-    u.query.flags = ESDB_LITERAL | ESDB_ON_DEMAND;
-    u.query.from_version = UINT64_MAX;
-    u.query.to_version = 0;
     for (uint32_t i = 0; rc == 0 && i < es_batch_streams(b); i++)
         if (es_batch_stream_at(b, i)->events > 0)
-            rc = note_if_unread(a, db, es_batch_name(b, es_batch_stream_at(b, i)), &u, err);
-    if (rc == 0 && u.query.stream_count > 0)
-        rc = add_events_if_archived(a, db, &u.query, err);
-
-    const struct progress *read = (const void *)u.streams.at;
-
-    for (size_t i = 0; rc == 0 && i < u.query.stream_count; i++)
-        stream_at(a, read[i].stream)->read_before = read[i].first_version;
-    es_buffer_release(&u.names);
-    es_buffer_release(&u.streams);
-    return rc;
+            rc = note_removals(a, db, es_batch_name(b, es_batch_stream_at(b, i)), &has_unread, err);
+    if (rc != 0 || !has_unread)
+        return rc;
+    mark_wanted(a, b);
+    while (rc == 0)
+        rc = read_some_wanted(a, db, b, err);
+    return rc == ESDB_END ? 0 : rc;
 }
 
 /* ---- judging a batch ---- */
@@ -262,6 +376,11 @@ int es_archived_ids_find(struct es_archived_ids *a, esdb *db, esdb_batch *b, uns
 }
 
 void es_archived_ids_release(struct es_archived_ids *a) {
+    for (ES_EACH(stream, s, a->streams)) {
+        es_buffer_release(&s->unread);
+        es_buffer_release(&s->ids);
+    }
+    es_archive_indexes_release(&a->indexes);
     es_buffer_release(&a->names);
     es_buffer_release(&a->streams);
     es_buffer_release(&a->events);
@@ -269,28 +388,16 @@ void es_archived_ids_release(struct es_archived_ids *a) {
     es_hash_index_release(&a->event_index);
 }
 
-int es_refuse_archived_ids(esdb *db, const esdb_batch *b, struct esdb_error *err) {
-    struct es_buffer names = {0};
-    struct esdb_error why = {0};
-    struct esdb_query q;
-    int rc = 0;
+int es_archived_ids_find_once(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
+                              struct esdb_error *err) {
+    struct es_archived_ids ids = {0};
+    const int rc = es_archived_ids_find(&ids, db, b, flags | ES_WITH_ARCHIVED_IDS, out, err);
 
-    esdb_query_init(&q);
-    for (uint32_t i = 0; rc == 0 && i < es_batch_streams(b); i++) {
-        const struct esdb_text name = es_batch_name(b, es_batch_stream_at(b, i));
+    es_archived_ids_release(&ids);
+    return rc;
+}
 
-        if (es_batch_stream_at(b, i)->events > 0 && es_buffer_add(&names, &name, sizeof name) < 0)
-            rc = es_fail(&why, -ENOMEM, "the streams of a frame");
-    }
-    q.flags = ESDB_LITERAL;
-    q.streams = (const void *)names.at;
-    q.stream_count = names.len / sizeof *q.streams;
-    if (rc == 0 && q.stream_count > 0)
-        rc = find_archived(db, &q, &why);
-    es_buffer_release(&names);
-    if (rc != ESDB_EINCOMPLETE)
-        return es_pass_on(err, rc, &why);
-    return es_fail_stream(err, rc, fmt_text(why.stream_id), /* the client is a tool, so the advice names an option */
-                          "has archived events, which an import by address cannot read; import on the store's host or, "
-                          "if only the log counts, add --no-archive");
+int esdb_batch_find_archived(esdb *db, esdb_batch *b, struct esdb_receipt *out, struct esdb_error *err) {
+    static_assert(ES_NOTHING_NEW == 1);
+    return es_archived_ids_find_once(db, b, ESDB_IDEMPOTENT, out, err);
 }

@@ -1,10 +1,11 @@
 /* archived_ids.h: lets an import recognize events that retention has moved to archives.
  *
- * An append only looks for ids in the log. So before each frame, and without any lock, the import reads the archived events of
- * the frame's streams, except for those that it has read already. */
+ * An append only looks for ids in the log. So before each frame, and without any lock, the import asks the index of archives which
+ * of them may have one of its ids. It reads those, and any that the index does not know, unless it has read them already. */
 #ifndef ES_IMPORT_ARCHIVED_IDS_H
 #define ES_IMPORT_ARCHIVED_IDS_H
 
+#include "libcore/archive/archive_index.h"
 #include "libcore/base/hash_index.h"
 #include "libcore/import/framer.h"
 
@@ -12,6 +13,9 @@
 struct es_archived_ids {
     struct es_buffer names, streams, events;
     struct es_hash_index stream_index, event_index;
+    struct es_archive_indexes indexes;
+    bool has_indexes;
+    uint64_t tombstones_end; /* of the store, when all this was learnt */
 };
 
 /* All of these take the flags of the frame, and do nothing without ES_WITH_ARCHIVED_IDS. ESDB_EINCOMPLETE: an archive is out of
@@ -28,8 +32,8 @@ int es_archived_ids_find(struct es_archived_ids *a, esdb *db, esdb_batch *b, uns
 
 void es_archived_ids_release(struct es_archived_ids *a);
 
-/* For a server that gets one frame of an import at a time, and so would have to read the archives again for each.
- * ESDB_EINCOMPLETE: one of the batch's streams has archived events. */
-int es_refuse_archived_ids(esdb *db, const esdb_batch *b, struct esdb_error *err);
+/* es_archived_ids_find() for a caller that has only one batch. */
+int es_archived_ids_find_once(esdb *db, esdb_batch *b, unsigned flags, struct esdb_receipt *out,
+                              struct esdb_error *err);
 
 #endif

@@ -528,12 +528,8 @@ unsigned es_framer_flags(const struct es_framer *f) {
     return flags;
 }
 
-/* A single append must stay fast, so it opens no archive. */
 static bool checks_archived_ids(const struct es_framer *f) {
-    const struct es_dialect *d = &f->ingest.dialect;
-    const bool is_single = f->found <= 1 && f->has_ended;
-
-    return !d->ignores_archives && (d->may_overlap || (f->o->idempotent && !is_single));
+    return checks_ids(f) && !f->ingest.dialect.ignores_archives;
 }
 
 struct es_reached es_framer_end_frame(struct es_framer *f) {

@@ -6,6 +6,7 @@
 #include "libcore/base/warning.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/thread.h"
+#include "libcore/store/store.h"
 
 struct es_sealer {
     esdb *db; /* a separate handle, because each thread needs its own */
@@ -40,7 +41,7 @@ struct es_sealer *es_sealer_start(const esdb *db) {
 
     if (!s)
         return NULL;
-    if (esdb_open(esdb_path(db), ESDB_APPEND, &s->db, NULL) != 0) {
+    if (es_open(esdb_path(db), ESDB_APPEND, &s->db, NULL) != 0) {
         free(s);
         return NULL;
     }

@@ -43,6 +43,7 @@ struct es_link_checkpoint {
     uint64_t node, lease_ms; /* in a replicated store: the runner's raft id, and its lease from this event on */
     bool repeats_nothing;    /* the link began where an earlier one of its name, which has made copies, had stopped */
     bool leaves_gap;         /* it began after sources that the earlier one had not reached */
+    bool reads_archives;     /* it is kept here, because version 2.0 refuses a definition with an unknown member */
     bool is_lost;            /* by a restore or by damage: `position` is unknown */
 };
 

@@ -15,7 +15,6 @@
 #include "libcore/observe/spans.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/hidden.h"
-#include "libcore/store/log_only.h"
 
 /* Fills the batch with a change of the link, or leaves it empty. */
 typedef int (*decide_fn)(const esdb_link *l, const void *context, esdb_batch *b, struct esdb_error *err);
@@ -84,12 +83,13 @@ static int decide_create(const esdb_link *l, const void *context, esdb_batch *b,
     const struct esdb_link_definition *d = c->definition;
     const bool leaves_gap = es_link_first_left_out(l, d) < d->start;
     const bool follows_copies = d->program.at && l->checkpoint.next_copy > 0;
-    const struct es_link_checkpoint first = {.position = d->start,
-                                             .next_copy = l->checkpoint.next_copy,
-                                             .next_skip = l->checkpoint.next_skip,
-                                             .repeats_nothing =
-                                                 follows_copies && !leaves_gap && !es_link_may_copy_again(l, d),
-                                             .leaves_gap = leaves_gap};
+    const struct es_link_checkpoint first = {
+        .position = d->start,
+        .next_copy = l->checkpoint.next_copy,
+        .next_skip = l->checkpoint.next_skip,
+        .repeats_nothing = follows_copies && !leaves_gap && !es_link_may_copy_again(l, d),
+        .leaves_gap = leaves_gap,
+        .reads_archives = d->program.at && !(d->selection->flags & ESDB_NO_ARCHIVE)};
     const struct es_link_record record = {.kind = ES_LINK_CREATED,
                                           .selector = fmt_text(c->selector),
                                           .program = d->program,
@@ -141,14 +141,12 @@ static int check_definition(esdb *db, const struct esdb_link_definition *d, stru
     return d->program.at ? es_link_program_check(d->program, q->select, err) : 0;
 }
 
-/* Returns as es_link_lacks_history(), but only for events that are gone for good. A link without a program is read with the
- * archives of its sources, and one with a program is refused if it would miss archived events. */
+/* Returns as es_link_lacks_history(), but only for events that are gone for good, since a link reads the archives of its sources. */
 static int check_history(esdb *db, const struct esdb_link_definition *d, struct esdb_error *err) {
     struct esdb_query range = *d->selection;
-    const int rc = d->program.at ? es_refuse_archived_from(db, &range, d->start, "the program of a link", err) : 0;
     range.from_position = d->start;
-    if (rc != 0 || esdb_range_lacks(db, &range, ESDB_LACK_DESTROYED, NULL) == 0)
-        return rc;
+    if (esdb_range_lacks(db, &range, ESDB_LACK_DESTROYED, NULL) == 0)
+        return 0;
     return es_link_lacks_history(db, d->selection, d->start, err);
 }
 

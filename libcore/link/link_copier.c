@@ -11,6 +11,7 @@
 #include "libcore/link/link_program.h"
 #include "libcore/os/calls.h"
 #include "libcore/query/copies.h"
+#include "libcore/query/cursor_archives.h"
 #include "libcore/query/hidden.h"
 #include "libcore/schema/large_numbers.h"
 #include "libcore/schema/schema.h"
@@ -260,7 +261,16 @@ static int skip_bad(struct es_link_copier *c, struct esdb_error *err) {
     q.from_position = q.to_position = c->bad.offset;
     c->bad.code = 0;
     int rc = esdb_cursor_resume(c->link->db, &q, NULL, 0, &stored, err);
-    if (rc == 0 && (rc = esdb_cursor_next(stored, &e, err)) == 0)
+    if (rc == 0)
+        rc = esdb_cursor_next(stored, &e, err);
+    if (rc == ESDB_END && es_cursor_query_archives_again(c->cursor, &q)) {
+        esdb_cursor_close(stored);
+        stored = NULL;
+        rc = esdb_cursor_resume(c->link->db, &q, NULL, 0, &stored, err);
+        if (rc == 0)
+            rc = esdb_cursor_next(stored, &e, err);
+    }
+    if (rc == 0)
         put_note(&note, &e);
     esdb_cursor_close(stored);
     if (rc != 0)

@@ -55,7 +55,7 @@ int es_link_open_sources(const esdb_link *l, const struct es_link_checkpoint *fr
     struct esdb_query q = *esdb_selector_query(l->selector);
     q.select = (struct esdb_text){0};
     q.flags |= ES_ALLOWS_MISTAKES; /* one link must not stop the others of its runner */
-    q.flags |= ESDB_FOLLOW;
+    q.flags |= ESDB_FOLLOW | (from->reads_archives ? ESDB_WITH_ARCHIVES : 0);
     q.step_max = step_max;
     return esdb_cursor_resume(l->db, &q, &bookmark, 0, out, err);
 }

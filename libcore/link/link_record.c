@@ -68,6 +68,8 @@ int es_link_add_checkpoint(esdb_batch *b, const esdb_link *l, const struct es_li
         es_put_bool(&data, "repeats_nothing", true);
     if (c->leaves_gap)
         es_put_bool(&data, "leaves_gap", true);
+    if (c->reads_archives)
+        es_put_bool(&data, "archives", true);
     if (c->node)
         es_put_formatted(&data, "node", "%016" PRIx64, c->node);
     es_put_end(&data);
@@ -120,6 +122,7 @@ bool es_link_decode_checkpoint(const struct esdb_event *e, struct es_link_checkp
         return false;
     c->repeats_nothing = fmt_text_is(fmt_json_get(e->data, "repeats_nothing"), "true");
     c->leaves_gap = fmt_text_is(fmt_json_get(e->data, "leaves_gap"), "true");
+    c->reads_archives = fmt_text_is(fmt_json_get(e->data, "archives"), "true");
     if (fmt_json_find(e->data, "host", &value))
         (void)fmt_json_decode(value, c->host, sizeof c->host - 1);
     if (fmt_json_find(e->data, "node", &value) && value.len == 18 && value.at[0] == '"')

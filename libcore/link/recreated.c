@@ -105,7 +105,7 @@ uint64_t es_link_first_left_out(const esdb_link *earlier, const struct esdb_link
     struct esdb_query q = *esdb_selector_query(selector);
     q.select = (struct esdb_text){0};
     q.to_position = d->start - 1;
-    q.flags |= ES_OMITS_SILENTLY;
+    q.flags |= ES_OMITS_SILENTLY | (earlier->checkpoint.reads_archives ? ESDB_WITH_ARCHIVES : 0);
     int rc = esdb_cursor_resume(earlier->db, &q, &from, 0, &sources, NULL);
     if (rc == 0)
         rc = esdb_cursor_next(sources, &e, NULL);

@@ -11,6 +11,7 @@
 #include "libcore/append/in_touch.h"
 #include "libcore/archive/archive_evidence.h"
 #include "libcore/os/calls.h"
+#include "libcore/query/cursor_archives.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/snapshot/choose.h"
@@ -102,36 +103,15 @@ static int add_event(struct loading *l, const struct esdb_event *e, struct esdb_
     return rc;
 }
 
-/* merged: the cursor that adds archived events to `stored`; NULL: none. */
-static int add_events(struct loading *l, esdb_cursor *stored, esdb_archive_cursor *merged, struct esdb_error *err) {
+static int add_events(struct loading *l, esdb_cursor *cursor, struct esdb_error *err) {
     int rc = 0;
     while (rc == 0 && l->next <= (uint64_t)l->last) {
         struct esdb_event e;
-        rc = merged ? esdb_archive_cursor_next(merged, &e, err) : esdb_cursor_next(stored, &e, err);
+        rc = esdb_cursor_next(cursor, &e, err);
         if (rc == 0)
             rc = add_event(l, &e, err);
     }
     return rc == ESDB_END ? check_gap(l, (uint64_t)l->last + 1, err) : rc;
-}
-
-static int add_events_with_archive(struct loading *l, const struct esdb_query *q, esdb_cursor *stored,
-                                   struct esdb_error *err) {
-    esdb_archive *archive;
-    esdb_archive_cursor *merged = NULL;
-    const struct request *r = l->request;
-    int rc = esdb_archive_open(r->db, r->archive, r->flags & ESDB_SEARCH_ARCHIVES, &archive, err);
-    if (rc < 0)
-        return rc;
-    struct esdb_query on_demand = *q;
-    on_demand.flags |= ESDB_ON_DEMAND;
-    rc = esdb_archive_cursor_merge(archive, &on_demand, stored, &merged, err);
-    l->archive = archive;
-    if (rc == 0)
-        rc = add_events(l, stored, merged, err);
-    l->archive = NULL;
-    esdb_archive_cursor_close(merged);
-    esdb_archive_close(archive);
-    return rc;
 }
 
 /* Reads the versions from l->next to l->last, which lie before the position `end`. */
@@ -145,10 +125,14 @@ static int read_events(struct loading *l, uint64_t end, struct esdb_error *err) 
     if (rc < 0)
         return rc;
     if (r->flags & ESDB_AGGREGATE_WITH_ARCHIVE && l->next < l->tombstones.truncated_before)
-        rc = add_events_with_archive(l, &q, stored, err);
-    else
-        rc = add_events(l, stored, NULL, err);
+        rc = esdb_archive_open(r->db, r->archive, r->flags & ESDB_SEARCH_ARCHIVES, &l->archive, err);
+    if (rc == 0 && l->archive)
+        rc = esdb_cursor_add_archives(stored, &q, l->archive, err);
+    if (rc == 0)
+        rc = add_events(l, stored, err);
     esdb_cursor_close(stored);
+    esdb_archive_close(l->archive);
+    l->archive = NULL;
     return rc;
 }
 

@@ -109,6 +109,10 @@ void es_fold_advise_options(esdb_fold *f) {
     f->advises_options = true;
 }
 
+esdb_archive *es_fold_locations(const esdb_fold *f) {
+    return f->archive.source;
+}
+
 bool es_cursor_gave_notice(const esdb_cursor *c, const struct esdb_event *e) {
     return es_cursor_gives_notices(c) && es_is_notice_type(e->event_type);
 }
@@ -123,39 +127,37 @@ static bool mark_id(const struct esdb_query *q, const struct esdb_event *e, bool
             ++*count;
         }
     }
-    return q->id_count > 0 && *count == q->id_count;
+    return *count == q->id_count;
 }
 
 /* Reads the events of a query, with those of `archive` unless that is NULL. Returns whether they settle its answer. Otherwise, if
  * they fill its limit, the range of *q ends at the last of them. */
-static bool is_settled(esdb *db, esdb_archive *archive, struct esdb_query *q, struct es_read_purpose purpose) {
-    if (q->limit == UINT64_MAX && q->id_count == 0)
+static bool is_settled(esdb *db, esdb_archive *archive, struct esdb_query *q) {
+    const bool wants_ids = q->id_count > 0 && !(q->flags & ESDB_INVERT);
+
+    if (q->limit == UINT64_MAX && !wants_ids)
         return false;
 
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody);
-    struct esdb_query archived = *q;
     struct esdb_event e;
     esdb_cursor *cursor = NULL;
-    esdb_archive_cursor *merged = NULL;
     bool *is_found = calloc(q->id_count + 1, sizeof *is_found), has_ids = false;
     size_t id_count = 0;
     uint64_t found = 0;
     int rc = is_found ? esdb_cursor_resume(db, q, NULL, ESDB_IGNORE_FAILED_SELECT, &cursor, NULL) : -ENOMEM;
 
-    archived.flags |= ESDB_ON_DEMAND;
     if (rc == 0 && archive)
-        rc = esdb_archive_cursor_merge(archive, &archived, cursor, &merged, NULL);
+        rc = esdb_cursor_add_archives(cursor, q, archive, NULL);
     while (rc == 0 && !has_ids && found < q->limit && (q->step_max == 0 || found < q->step_max) &&
-           (merged ? esdb_archive_cursor_next(merged, &e, NULL) : esdb_cursor_next(cursor, &e, NULL)) == 0) {
-        has_ids = mark_id(q, &e, is_found, &id_count);
+           esdb_cursor_next(cursor, &e, NULL) == 0) {
+        has_ids = wants_ids && mark_id(q, &e, is_found, &id_count);
         if (++found == q->limit)
             *(q->flags & ESDB_REVERSE ? &q->from_position : &q->to_position) = e.position;
     }
-    esdb_archive_cursor_close(merged);
     esdb_cursor_close(cursor);
     free(is_found);
     es_audience_swap(user);
-    return has_ids || (found == q->limit && purpose.only_counts);
+    return has_ids || (found == q->limit && q->flags & ES_ONLY_COUNTS);
 }
 
 /* An archive that is missing although nobody deleted it is left to the read, which fails. */
@@ -167,7 +169,7 @@ static int check_range(esdb *db, const struct esdb_query *q, esdb_archive *archi
         return es_fail(why, ESDB_EINCOMPLETE, "a damaged record may be that of archived events");
     if (rc != 0 || !archive || check->reason != ESDB_LACK_REMOVED)
         return rc;
-    rc = es_archive_check_deleted(archive, q, &(struct es_needed_versions){0}, why);
+    rc = es_archive_check_deleted(archive, q, &(struct es_needed_versions){.question = check->question}, why);
     return rc == ESDB_EINCOMPLETE && esdb_archive_is_whole(archive, q, NULL) == 1 ? 0 : rc;
 }
 
@@ -181,7 +183,8 @@ static bool ends_after_tombstones(esdb *db, const struct esdb_query *q) {
         end > q->to_position)
         return false;
     newest.from_position = end;
-    return is_settled(db, NULL, &newest, (struct es_read_purpose){.only_counts = true});
+    newest.flags |= ES_ONLY_COUNTS;
+    return is_settled(db, NULL, &newest);
 }
 
 static bool is_surely_visible(esdb *db, const struct esdb_event *e, uint64_t tombstones_end) {
@@ -214,12 +217,13 @@ static void narrow_to_newest(esdb *db, struct esdb_query *q) {
 }
 
 /* The newest event is the right one without the oldest. Only a short read, or a range that lacks events, pays for a second read. */
-static int check_answer(esdb *db, const struct esdb_query *query, struct es_read_purpose purpose, esdb_archive *archive,
-                        struct es_range_check *check, struct esdb_error *why) {
+static int check_answer(esdb *db, const struct esdb_query *query, esdb_archive *archive, struct es_range_check *check,
+                        struct esdb_error *why) {
     const bool asks_of_removals = check->reason == ESDB_LACK_REMOVED;
     const bool is_short = query->limit <= SHORT_READ && !esdb_query_has_filter(query);
     struct esdb_query q = *query;
 
+    q.flags &= ~(unsigned)(ESDB_WITH_ARCHIVES | ESDB_FOLLOW | ES_STOPS_BEFORE_DOUBT);
     if (asks_of_removals && is_short && q.flags & ESDB_REVERSE && q.as_of == UINT64_MAX)
         narrow_to_newest(db, &q);
 
@@ -227,7 +231,7 @@ static int check_answer(esdb *db, const struct esdb_query *query, struct es_read
     struct esdb_query covered = q;
 
     if (rc == 0 || (asks_of_removals && !is_short && ends_after_tombstones(db, &q)) ||
-        is_settled(db, archive, &covered, purpose))
+        is_settled(db, archive, &covered))
         return 0;
     if (covered.from_position == q.from_position && covered.to_position == q.to_position)
         return rc;
@@ -253,76 +257,77 @@ static bool may_inherit_from_archives(esdb *db, const struct esdb_query *q) {
 }
 
 /* What was archived after as_of is read from the log, until compaction removes it there. */
-bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose) {
+enum es_archive_need es_find_archive_need(esdb *db, const struct esdb_query *q) {
     struct es_range_check check = archived_events;
     struct esdb_error why = {0};
 
-    if (may_inherit_from_archives(db, q) || check_answer(db, q, *purpose, NULL, &check, &why) != 0 ||
+    if (may_inherit_from_archives(db, q) || check_answer(db, q, NULL, &check, &why) != 0 ||
         (q->limit > 0 && esdb_past_is_whole(db, q, NULL) == 1))
-        return true;
-    purpose->is_whole = !check.has_met_removal;
-    return false;
+        return ES_NEEDS_ARCHIVES;
+    return check.has_met_removal ? ES_NEEDS_ONLY_LOG : ES_LACKS_NOTHING;
 }
 
-static const char *advise_range(const struct esdb_query *q, struct es_read_purpose purpose, enum es_warning w) {
-    if (purpose.decides)
+struct es_question es_question_of(const struct esdb_query *q, enum es_question_kind kind, const char *since,
+                                  const char *from, const char *versions) {
+    struct es_question question = {
+        .kind = versions ? MAX(kind, ES_NEEDS_ALL) : kind, .to_position = q->to_position, .until_us = q->until_us};
+
+    if (since || from)
+        question.start =
+            since || (strcmp(from, "0") != 0 && strcmp(from, "pos:0") != 0) ? ES_STARTS_LATER : ES_STARTS_AT_ZERO;
+    return question;
+}
+
+static const char *advise_range(const struct esdb_query *q, const struct es_question *question, enum es_warning w) {
+    if (question->kind == ES_DECIDES)
         return ES_DECISION_ADVICE;
     if (w == ES_WARN_REMOVED_EVENTS && es_union_log_time(q->match).at)
         return "their logged times are unknown; --from TIME begins with what was appended then";
+    if (w == ES_WARN_REMOVED_EVENTS && question->kind == ES_MEASURES && question->start == ES_NO_START)
+        return "the stream has had snapshots, from which esdb-fold computes its whole state; or select a later range";
     return "select a later range";
 }
 
-static int fail_on_lack(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose, esdb_archive *archive,
+static int fail_on_lack(esdb *db, const struct esdb_query *q, const struct es_question *question, esdb_archive *archive,
                         enum esdb_lack reason) {
     const enum es_warning w = reason == ESDB_LACK_LOST ? ES_WARN_LOST_EVENTS : ES_WARN_REMOVED_EVENTS;
-    struct es_range_check check = {.reason = reason, .reads_archives = true, .opens_no_archives = !archive};
+    struct es_range_check check = {
+        .reason = reason, .question = question, .reads_archives = true, .opens_no_archives = !archive};
     struct esdb_error why = {0};
-    const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, purpose, archive, &check, &why);
+    const int rc = es_is_accepted(w) ? 0 : check_answer(db, q, archive, &check, &why);
 
     if (rc == ESDB_EINCOMPLETE)
-        return es_failure(w, "%s (%s)", why.text, ES_ADVICE(advise_range(q, purpose, w)));
+        return es_failure(w, "%s (%s)", why.text, ES_ADVICE(advise_range(q, question, w)));
     return rc == 0 ? 0 : es_failure(w, "cannot tell whether events are missing: %s", why.text);
 }
 
-int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
-                            esdb_archive *archive) {
-    struct esdb_query at_once = *q;
-
-    at_once.step_max = 0;
-
-    const int lost = fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_LOST);
-    const int removed = purpose.is_whole ? 0 : fail_on_lack(db, &at_once, purpose, archive, ESDB_LACK_REMOVED);
-
-    return lost != 0 ? lost : removed;
-}
-
-int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
-                            struct esdb_error *err) {
-    const struct es_read_purpose lists = {0};
-    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .only_archived = true, .opens_no_archives = true};
-    const bool takes_last = start.last < UINT64_MAX;
-    struct esdb_query range = *q;
+static void note_what_is_left(esdb *db, const struct esdb_query *q, esdb_archive *archive) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED, .reads_archives = true, .opens_no_archives = !archive};
     struct esdb_error why = {0};
 
-    if (takes_last ? !start.is_bounded : start.epoch_us == 0 && start.position == ESDB_FROM_END)
-        return 0;
-    range.step_max = 0;
-    range.since_us = MAX(q->since_us, start.epoch_us);
-    if (takes_last) {
-        range.flags |= ESDB_REVERSE;
-        range.limit = start.last;
-    } else if (start.epoch_us == 0) {
-        range.from_position = MAX(q->from_position, start.position);
-    }
+    if (!es_is_accepted(ES_WARN_REMOVED_EVENTS) && check_answer(db, q, archive, &check, &why) != 0)
+        es_warn(ES_WARN_REMOVED_EVENTS, "%s", why.text);
+}
 
-    const int rc = start.wants_only_log ? 0 : check_answer(db, &range, lists, NULL, &check, &why);
+int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_question question, esdb_archive *archive,
+                            bool lacks_no_removed) {
+    const bool needs_all = question.kind >= ES_NEEDS_ALL || question.start != ES_NO_START;
+    struct esdb_query at_once = *q;
+    uint64_t end = UINT64_MAX;
+    int removed = 0;
 
-    if (rc == ESDB_EINCOMPLETE)
-        return es_fail(err, rc, "%s (they are in archives, which a follower cannot read; %s)", why.text,
-                       ES_ADVICE("a plain read includes them, and --no-archive follows without them"));
-    if (rc == 0 && start.is_named)
-        (void)es_check_missing_events(db, &range, lists, NULL);
-    return es_pass_on(err, rc, &why);
+    at_once.step_max = 0;
+    if (question.to_position < UINT64_MAX)
+        (void)esdb_end_position(db, &end, NULL); /* the read reports a failure */
+
+    const int lost = needs_all ? fail_on_lack(db, &at_once, &question, archive, ESDB_LACK_LOST) : 0;
+
+    if (!lacks_no_removed && es_question_may_be_refused(&question, end))
+        removed = fail_on_lack(db, &at_once, &question, archive, ESDB_LACK_REMOVED);
+    if (!lacks_no_removed && removed == 0 && question.kind != ES_LISTS && question.kind < ES_NEEDS_ALL &&
+        es_audience()->is_strict)
+        note_what_is_left(db, &at_once, archive);
+    return lost != 0 ? lost : removed;
 }
 
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {
@@ -333,6 +338,26 @@ void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q) {
     if (es_schemas_compare(db, q, q->as_of + 1, &schemas_differ, NULL) == 0 && schemas_differ)
         es_hint("events are upcast with the schemas of that time, which have changed since; %s",
                 ES_ADVICE("for today's schemas, use --until TIME instead of --as-of"));
+}
+
+static int refuse_any(void *unused, const struct esdb_event *e, struct esdb_error *err) {
+    (void)unused, (void)e, (void)err;
+    return ESDB_EINCOMPLETE;
+}
+
+/* Deletions and erasures do not record where their events were, so any of them counts. */
+bool es_may_have_destroyed_before(esdb *db, uint64_t position) {
+    static const enum fmt_tombstone_kind kinds[] = {FMT_TOMBSTONE_DELETED, FMT_TOMBSTONE_CLOSED, FMT_TOMBSTONE_ERASED};
+    struct esdb_query all;
+
+    esdb_query_init(&all);
+    all.flags = ESDB_ALL;
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (es_range_each_tombstone(db, &all, kinds[i], refuse_any, NULL, NULL) != 0)
+            return true;
+    all.to_position = position;
+    return esdb_range_lacks(db, &all, ESDB_LACK_DESTROYED, NULL) != 0 ||
+           esdb_range_lacks(db, &all, ESDB_LACK_LOST, NULL) != 0;
 }
 
 bool es_has_removed_until(esdb *db, uint64_t epoch_us) {

@@ -3,9 +3,14 @@
 #define ES_OPS_READER_CHECKS_H
 
 #include "libcore/esdb.h"
+#include "libcore/query/cursor_archives.h"
+#include "libcore/store/range_check.h"
 
 /* Lets the warnings of a fold advise options of esdb-fold, which would be of no use to a program. */
 void es_fold_advise_options(esdb_fold *f);
+
+/* Returns the archives that a fold has read, or NULL. */
+esdb_archive *es_fold_locations(const esdb_fold *f);
 
 /* Returns whether an event from this cursor, or from archives that are merged with it, is the notice of an erasure. */
 bool es_cursor_gave_notice(const esdb_cursor *c, const struct esdb_event *e);
@@ -15,35 +20,33 @@ bool es_cursor_gave_notice(const esdb_cursor *c, const struct esdb_event *e);
  * A read lacks only those removed events of its range that could change its answer. None can once the events that it finds have
  * filled its limit, or have all of its ids. */
 
-struct es_read_purpose {
-    bool decides;     /* an append will rest on the result (--seen) */
-    bool only_counts; /* it does not matter which events fill the query's limit */
-    bool is_whole; /* es_read_needs_archives() has met no removal, so es_check_missing_events() need not search again */
-};
+#define ES_ARCHIVES_DENIED "the token does not cover the archived copies that an earlier link has made"
 
-/* Returns whether a read must open archives; true if in doubt. It touches none. Ask after opening the cursor of the log, which
+/* Makes the cursors of this handle search other locations than the store knows, or with `are_always_read` whatever its log says. */
+void es_use_archives(esdb *db, es_archive_opener open, bool are_always_read);
+
+/* Finds whether a read must open archives; it must if in doubt. This touches none. Ask after opening the cursor of the log, which
  * reports what is removed later. To see whether the log fills a limit, this reads it, but for at most one step of the query. */
-bool es_read_needs_archives(esdb *db, const struct esdb_query *q, struct es_read_purpose *purpose);
+enum es_archive_need es_find_archive_need(esdb *db, const struct esdb_query *q);
 
-/* For a read that has a start, or that decides: gives a failure if it needs events that were destroyed or lost, and returns the
- * result of es_failure(). A read of whatever is left must not ask. `archive` is NULL unless the read has opened archives. */
-int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_read_purpose purpose,
-                            esdb_archive *archive);
+static inline bool es_read_needs_archives(esdb *db, const struct esdb_query *q) {
+    return es_find_archive_need(db, q) == ES_NEEDS_ARCHIVES;
+}
 
-/* Where a follower without a bookmark begins. */
-struct es_follower_start {
-    uint64_t last;     /* with so many of the newest events; UINT64_MAX: at the time or position */
-    uint64_t epoch_us; /* 0: at the position */
-    uint64_t position; /* may be ESDB_FROM_END */
-    bool is_named;     /* the user has written a position, a time or versions, and not only "start" */
-    bool is_bounded;   /* it stops at the end of the log or saves its place, so its last events are not just context */
-    bool wants_only_log;
-};
+/* Returns the question of a reader whose options are these texts, each of which may be NULL. It ends where the query does. */
+struct es_question es_question_of(const struct esdb_query *q, enum es_question_kind kind, const char *since,
+                                  const char *from, const char *versions);
 
-/* A follower cannot read archives. Returns ESDB_EINCOMPLETE if it would leave out archived events. Otherwise, if the start is
- * named, this gives the failures of es_check_missing_events(), but returns 0. */
-int es_check_follower_start(esdb *db, const struct esdb_query *q, struct es_follower_start start,
-                            struct esdb_error *err);
+/* Gives a failure if destroyed or lost events refuse the answer, and returns the result of es_failure(). A strict audience also gets
+ * a note if a count or a statistic covers only what is left. `archive` is NULL unless the read has opened archives. */
+int es_check_missing_events(esdb *db, const struct esdb_query *q, struct es_question question, esdb_archive *archive,
+                            bool lacks_no_removed);
+
+/* The same for the query of a cursor that has just been opened. */
+static inline int es_cursor_check_missing(esdb *db, const esdb_cursor *c, const struct esdb_query *q,
+                                          struct es_question question) {
+    return es_check_missing_events(db, q, question, es_cursor_locations(c), es_cursor_lacks_nothing(c));
+}
 
 /* Gives a hint if the query upcasts as of an earlier position, with schemas that have changed since. */
 void es_hint_at_past_schemas(esdb *db, const struct esdb_query *q);
@@ -71,6 +74,10 @@ struct es_followed_link es_followed_link_of(const char *name, const esdb_link *l
 
 /* Looks at most once a second. ESDB_EINCOMPLETE: the link was deleted, and maybe created again. */
 int es_followed_link_check(struct es_followed_link *w, esdb *store, struct esdb_error *err);
+
+/* Returns whether an event before this position may have been destroyed in any way: by retention, a truncation, a deletion, an
+ * erasure, or damage. True if in doubt. */
+bool es_may_have_destroyed_before(esdb *db, uint64_t position);
 
 /* Returns whether retention or a truncation has removed events that were appended by then. True if in doubt. */
 bool es_has_removed_until(esdb *db, uint64_t epoch_us);

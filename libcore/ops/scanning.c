@@ -86,6 +86,12 @@ void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enu
     es_archive_cursor_read_ahead(c, budget.threads, preparer_for(purpose, subject));
 }
 
+void es_cursor_use_threads_for_archives(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose,
+                                        const void *subject) {
+    if (es_cursor_merged(c))
+        es_archive_cursor_use_threads(es_cursor_merged(c), threads, purpose, subject);
+}
+
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e) {
     const struct es_kept *kept = es_cursor_kept(c);
     return kept && kept->position == e->position ? kept->prepared : (struct esdb_text){0};

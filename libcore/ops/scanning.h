@@ -27,6 +27,10 @@ void es_cursor_use_threads(esdb_cursor *c, unsigned threads, enum es_scan_purpos
 void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enum es_scan_purpose purpose,
                                    const void *subject);
 
+/* The same for the archives that a cursor with ESDB_WITH_ARCHIVES has opened, if any. */
+void es_cursor_use_threads_for_archives(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose,
+                                        const void *subject);
+
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
 

@@ -7,6 +7,7 @@
 #include "libcore/base/buffer.h"
 #include "libcore/base/error.h"
 #include "libcore/index/tombstones.h"
+#include "libcore/query/cursor_archives.h"
 #include "libcore/query/lost_versions.h"
 #include "libcore/store/range_check.h"
 
@@ -14,19 +15,16 @@
  * missing, 0, or an error. */
 static int put_events(esdb *db, const struct esdb_query *q, esdb_archive *archive, struct es_buffer *b,
                       struct esdb_error *err) {
-    struct esdb_query on_demand = *q;
-    esdb_archive_cursor *merged = NULL;
     struct esdb_event e;
     esdb_cursor *c;
     uint64_t count = 0;
     int rc = esdb_cursor_resume(db, q, NULL, 0, &c, err);
     if (rc < 0)
         return rc;
-    on_demand.flags |= ESDB_ON_DEMAND;
     if (archive)
-        rc = esdb_archive_cursor_merge(archive, &on_demand, c, &merged, err);
+        rc = esdb_cursor_add_archives(c, q, archive, err);
     for (; rc == 0; count++) {
-        rc = merged ? esdb_archive_cursor_next(merged, &e, err) : esdb_cursor_next(c, &e, err);
+        rc = esdb_cursor_next(c, &e, err);
         if (rc == 0 && es_buffer_reserve(b, 1 + esdb_event_json_room(&e)) < 0)
             rc = es_fail(err, -ENOMEM, "%s", esdb_path(db));
         if (rc != 0)
@@ -35,7 +33,6 @@ static int put_events(esdb *db, const struct esdb_query *q, esdb_archive *archiv
             b->chars[b->len++] = ',';
         b->len += esdb_event_json(&e, b->chars + b->len);
     }
-    esdb_archive_cursor_close(merged);
     esdb_cursor_close(c);
     return rc == ESDB_END ? count == q->limit : rc;
 }

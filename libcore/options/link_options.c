@@ -9,8 +9,8 @@ static const struct es_option create_options[] = {
      .actions = "create"},
     {0, "from", "WHERE", "begin at start (the default), end, pos:N or a TIME", .flags = ES_BY_ADDRESS,
      .actions = "create", .other_names = "--start --offset"},
-    {0, "no-archive", NULL, "with a program: begin there even though archived events are left out",
-     .flags = ES_BY_ADDRESS, .actions = "create"},
+    {0, "no-archive", NULL, "with a program: read only the log, and leave out archived events", .flags = ES_BY_ADDRESS,
+     .actions = "create"},
     {0},
 };
 

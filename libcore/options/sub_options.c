@@ -17,7 +17,7 @@ const struct es_option es_sub_create_options[] = {
 };
 
 const struct es_option es_sub_start_options[] = {
-    {0, "no-archive", NULL, "begin there even though archived events are left out", .flags = ES_REMOTE,
+    {0, "no-archive", NULL, "from there on, read only the log, and leave out archived events", .flags = ES_REMOTE,
      .actions = "create, seek"},
     {0},
 };

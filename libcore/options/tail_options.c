@@ -11,7 +11,7 @@ const struct es_option es_tail_follow_options[] = {
                     "--latest --offset --start --after --new --no-tail --version"},
     {0, "since", "TIME", "begin at this time: 2025-11-23T15:04, @SECONDS, -2h, yesterday", ES_OPT_SINCE,
      .flags = ES_BY_ADDRESS},
-    {0, "no-archive", NULL, "begin even though archived events are left out", .flags = ES_BY_ADDRESS},
+    {0, "no-archive", NULL, "read only the log, and leave out archived events", .flags = ES_BY_ADDRESS},
     {0, "limit", "N", "stop after N events; with --name, the next run continues after them", .flags = ES_BY_ADDRESS,
      .other_names = "--max-count --max-messages --max-events --count --first --head --take -m -c"},
     {0, "once", NULL, "stop after the events that existed at the start", .flags = ES_BY_ADDRESS,

@@ -28,6 +28,7 @@
 #include "libcore/proof/proofs.h"
 #include "libcore/proof/tree.h"
 #include "libcore/query/one_event.h"
+#include "libcore/store/store.h"
 
 enum result { OK, NOTE, REMOVAL, UNVERIFIABLE, TAMPERED, RESULTS };
 
@@ -87,7 +88,7 @@ static bool was_overtaken(const struct audit *a) {
     if (es_lock_is_held(a->db, ES_LOCK_COMPACTION))
         return true;
     esdb *db = NULL; /* the audit's own handle is in the middle of a walk */
-    if (esdb_open(a->db->path, ESDB_EXAMINE, &db, NULL) != 0)
+    if (es_open(a->db->path, ESDB_EXAMINE, &db, NULL) != 0)
         return false;
 
     struct esdb_query q = es_erasures_query(a->end);

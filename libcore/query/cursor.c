@@ -194,6 +194,7 @@ int es_cursor_open(esdb *db, const struct esdb_query *q, const struct es_upcasti
 void esdb_cursor_close(esdb_cursor *c) {
     if (!c)
         return;
+    es_cursor_close_archives(c);
     es_borrower_remove(c->db, &c->borrower);
     end_span(c);
     if (c->stored && c->failure < 0) /* it has the span */
@@ -227,8 +228,9 @@ static uint64_t last_unread_backwards(const struct esdb_cursor *c) {
 }
 
 /* Returns ESDB_EINCOMPLETE if a removal that is recorded from `from` up to `end` concerns events that are still to be
- * read. */
-static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, struct esdb_error *err) {
+ * read. Unless `has_archived` is NULL, events that are still in archives only set it. */
+static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, bool *has_archived,
+                          struct esdb_error *err) {
     struct esdb_query unread = {.from_position = c->from_position,
                                 .to_position = c->to_position,
                                 .from_version = c->from_version,
@@ -242,13 +244,16 @@ static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, st
     int rc = 0;
     if (c->flags & ESDB_WITH_ERASURES && !(c->flags & ESDB_REVERSE))
         rc = es_notices_check_forgotten(c->db, &c->streams, first_uncertain_notice(c), from, end, err);
-    return rc < 0 ? rc : es_removals_check(c->db, &c->streams, &unread, from, end, err);
+    const int removed = es_removals_check(c->db, &c->streams, &unread, from, end, has_archived, rc < 0 ? NULL : err);
+    if (rc < 0 || removed < 0 || !has_archived)
+        return rc < 0 ? rc : removed;
+    return c->db->archive_access.reader->check_deleted_since(c->db, &c->streams, &unread, from, err);
 }
 
 /* Before the first event: what was removed since the bookmark was made. */
 static int check_since_bookmark(struct esdb_cursor *c, struct esdb_error *err) {
     struct es_cursor_removals *r = &c->removals;
-    int rc = check_removals(c, r->checked, r->examined, err);
+    int rc = check_removals(c, r->checked, r->examined, c->flags & ESDB_WITH_ARCHIVES ? &(bool){false} : NULL, err);
     if (rc == 0 || rc == ESDB_EINCOMPLETE) {
         r->checked = r->examined;
         r->is_pending = false;
@@ -265,11 +270,11 @@ static int check_since_opening(struct esdb_cursor *c, bool is_in_doubt, struct e
     if (rewritten == r->rewritten && !(is_in_doubt && c->state == MERGE))
         return 0;
     r->rewritten = rewritten;
-    if (c->flags & ES_MAY_SKIP)
+    if (c->flags & ES_MAY_SKIP && !(c->flags & ESDB_WITH_ARCHIVES))
         return 0;
     int rc = es_horizon(c->db, &v, err);
     if (rc == 0)
-        rc = check_removals(c, r->examined, v.end_position, err);
+        rc = check_removals(c, r->examined, v.end_position, NULL, err);
     if (rc == 0)
         r->examined = v.end_position;
     return rc;
@@ -301,15 +306,29 @@ static int plan_again(struct esdb_cursor *c, const struct es_horizon *v, struct 
     return 0;
 }
 
-/* After such a report, a cursor that resumes plans again for what is left; any other one ends. */
+/* Finds out whether archives have what the log lacks. If some events are gone for good, the report names those. */
+static enum es_gap classify_gap(struct esdb_cursor *c, uint64_t end, struct esdb_error *err) {
+    struct esdb_error destroyed = {0};
+    bool has_archived = false;
+    const int rc = check_removals(c, c->removals.examined, end, &has_archived, &destroyed);
+    if (c->flags & ES_MAY_SKIP || (has_archived && rc == 0))
+        return ES_GAP_ARCHIVED;
+    if (err && rc == ESDB_EINCOMPLETE)
+        *err = destroyed;
+    return has_archived && c->removals.resumes ? ES_GAP_PARTLY_ARCHIVED : ES_GAP_NONE;
+}
+
+/* After such a report, a cursor that resumes, or that finds the events in archives, plans again for what is left. Any other one ends. */
 static int pass_gap(struct esdb_cursor *c, struct esdb_error *err) {
     struct esdb_error why = {0};
     struct es_horizon v;
     const bool has_read_position_0 = c->flags & ESDB_REVERSE && c->explain.events_read > 0 && c->seen == 1;
-    es_cursor_enter(c, DONE);
-    if (!c->removals.resumes || has_read_position_0)
-        return ESDB_EINCOMPLETE;
     int rc = es_horizon(c->db, &v, &why);
+    if (rc == 0 && c->flags & ESDB_WITH_ARCHIVES && !has_read_position_0)
+        c->removals.gap = classify_gap(c, v.end_position, err);
+    es_cursor_enter(c, DONE);
+    if ((!c->removals.resumes && c->removals.gap == ES_GAP_NONE) || has_read_position_0)
+        return ESDB_EINCOMPLETE;
     if (rc == 0)
         rc = plan_again(c, &v, &why);
     if (rc == 0)
@@ -333,6 +352,8 @@ static bool needs_outdated_segment(const struct esdb_cursor *c, const struct es_
 /* The new plan may cover more events, so the caller must read to the end before it calls esdb_cursor_wait(). */
 int es_cursor_renew(esdb_cursor *c, struct esdb_error *err) {
     struct es_horizon v;
+    if (es_cursor_is_in_archives(c, &(uint64_t){0})) /* the next event of the log waits for the archived ones */
+        return 0;
     if (c->upcaster)
         return esdb_cursor_position(c) == esdb_cursor_position(c->stored) ? es_cursor_renew(c->stored, err) : 0;
     bool can_plan = c->removals.resumes && !c->removals.is_pending && c->state != DONE && !(c->flags & ESDB_REVERSE) &&
@@ -343,7 +364,7 @@ int es_cursor_renew(esdb_cursor *c, struct esdb_error *err) {
     int rc = es_horizon(c->db, &v, err);
     if (rc < 0 || !needs_outdated_segment(c, &v))
         return rc;
-    if (check_removals(c, c->removals.examined, v.end_position, NULL) != 0)
+    if (check_removals(c, c->removals.examined, v.end_position, NULL, NULL) != 0)
         return 0; /* it reads on in the old file, and reports what is missing after that */
     es_cursor_enter(c, DONE);
     es_cursor_release_plan(c);
@@ -634,7 +655,7 @@ static int stop_if_stuck(struct esdb_cursor *c, struct esdb_error *err) {
         c->db->path);
 }
 
-int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+int es_cursor_next_in_log(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     int rc = c->removals.is_pending ? check_since_bookmark(c, err) : 0;
     if (rc == 0 && c->left == 0) {
         es_cursor_enter(c, DONE);
@@ -670,6 +691,10 @@ int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *
     return 0;
 }
 
+int esdb_cursor_next(esdb_cursor *c, struct esdb_event *out, struct esdb_error *err) {
+    return c->archives ? es_cursor_next_with_archives(c, out, err) : es_cursor_next_in_log(c, out, err);
+}
+
 void es_cursor_query_again(const esdb_cursor *c, struct esdb_query *q) {
     unsigned kept = c ? c->flags & (ESDB_UPCAST | ESDB_WITH_ERASURES | ES_STOPS_BEFORE_DOUBT) : 0;
     esdb_query_init(q);
@@ -682,7 +707,7 @@ bool es_cursor_gives_notices(const esdb_cursor *c) {
     return c->flags & ESDB_WITH_ERASURES;
 }
 
-void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
+static void explain_log(const esdb_cursor *c, struct esdb_explain *out) {
     uint64_t *names;
     size_t count = 0;
     if (c->upcaster) {
@@ -704,4 +729,9 @@ void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
     es_select_explain(&c->select, out);
     if (c->filter.program.at)
         out->select = es_select_method(&c->select);
+}
+
+void esdb_cursor_explain(const esdb_cursor *c, struct esdb_explain *out) {
+    explain_log(c, out);
+    es_cursor_explain_archives(c, out);
 }

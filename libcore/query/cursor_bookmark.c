@@ -4,10 +4,15 @@
 #include "libcore/query/cursor.h"
 #include "libcore/query/hidden.h"
 
-uint64_t esdb_cursor_position(const esdb_cursor *c) {
+uint64_t es_cursor_position_in_log(const esdb_cursor *c) {
     if (c->upcaster)
         return c->upcasting->position(c->upcaster, c->stored);
     return es_select_waiting(&c->select) ? c->given_position + 1 : c->seen;
+}
+
+uint64_t esdb_cursor_position(const esdb_cursor *c) {
+    uint64_t position;
+    return es_cursor_is_in_archives(c, &position) ? position : es_cursor_position_in_log(c);
 }
 
 uint64_t es_cursor_checked(const esdb_cursor *c) {

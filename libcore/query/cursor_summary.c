@@ -27,7 +27,7 @@ static bool may_hide(const struct es_tombstones *t, const struct es_summary *s, 
 struct es_summary *es_cursor_summary(struct esdb_cursor *c, const struct esdb_event *e) {
     const struct es_kept *kept = es_cursor_kept(c);
     struct es_summary *s = kept && kept->position == e->position ? kept->summary : NULL;
-    if (!s || c->flags & ESDB_WITH_ERASURES || es_select_waiting(&c->select))
+    if (!s || c->flags & ESDB_WITH_ERASURES || es_select_waiting(&c->select) || es_cursor_is_merging(c))
         return NULL;
     if (!is_in_range(c, s) || !is_within_limit(c, s) || !wants_streams(c, s))
         return NULL;

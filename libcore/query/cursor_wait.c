@@ -61,6 +61,8 @@ static int find_horizon(esdb *db, struct es_horizon *out, struct esdb_error *err
 }
 
 int es_cursor_wait_for(esdb_cursor *c, const struct es_interest *interest, int timeout_ms, struct esdb_error *err) {
+    if (es_cursor_is_in_archives(c, &(uint64_t){0}))
+        return es_cursor_is_merging(c) ? 0 : es_fail(err, ESDB_ENOTFOUND, "the end of the range was reached");
     if (es_select_waiting(&c->select) && c->left > 0)
         return 0;
     if (c->state == DONE || c->left == 0 || c->flags & ESDB_REVERSE)

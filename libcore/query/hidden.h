@@ -33,6 +33,9 @@ const unsigned char *es_cursor_salt(const esdb_cursor *c);
 /* No failure for a mistake in the filters (mistakes.h): the caller looks for them itself, or did when it recorded them. */
 #define ES_ALLOWS_MISTAKES (1u << 26)
 
+/* It does not matter which events fill the limit, so the log may spare a cursor its archives. */
+#define ES_ONLY_COUNTS (1u << 25)
+
 /* Returns `checked` of esdb_cursor_bookmark(), for checkpoints in the log. It also holds for lower positions, down to
  * the one at which the cursor began. */
 uint64_t es_cursor_checked(const esdb_cursor *c);

@@ -6,9 +6,12 @@
 #include "libcore/esdb.h"
 
 /* Tells from which version on the events of a stream matter, as after a snapshot. Zero: all do. */
+struct es_question;
+
 struct es_needed_versions {
     uint64_t (*first)(const void *context, struct esdb_text stream);
     const void *context;
+    const struct es_question *question; /* for deleted archives, as in store/range_check.h; may be NULL */
 };
 
 /* Returns ESDB_EINCOMPLETE if a version within the streams and ranges of the query was lost. In a store that a salvage has

@@ -35,8 +35,7 @@ void es_removal_put(const struct es_removal *r, struct es_buffer *out) {
         es_put_number(out, "own_from", r->own_from);
         es_put_number(out, "own_before", r->own_before);
     }
-    if (es_removed_types_are_known(&r->types))
-        es_put_json(out, "types", fmt_text(r->types.json));
+    es_removed_types_put(&r->types, out);
     es_put_end(out);
 }
 
@@ -56,6 +55,8 @@ static bool find_members(struct esdb_text object, struct esdb_text values[SUMMAR
             values[i] = value;
         else if (fmt_text_is(fmt_json_body(key), "types"))
             es_removed_types_read(value, types);
+        else if (fmt_text_is(fmt_json_body(key), "metadata"))
+            types->lack_metadata = fmt_text_is(value, "false");
         else
             has_others = true;
     }
@@ -265,23 +266,28 @@ struct missed {
     char stream[FMT_NAME_ROOM]; /* the first; "": none */
     uint64_t last_version;      /* of that stream */
     bool has_others;
+    bool *has_archived; /* NULL: archived events are missed too */
 };
 
 static int note_missed(void *context, const struct es_removal *r, struct esdb_error *err) {
     struct missed *m = context;
     (void)err;
+    if (r->archived && m->has_archived) {
+        *m->has_archived = true;
+        return 0;
+    }
     if (!m->stream[0])
         fmt_name_join(m->stream, "", r->stream);
     if (fmt_text_is(r->stream, m->stream))
         m->last_version = r->last_version;
     else
         m->has_others = true;
-    return m->has_others ? ESDB_END : 0;
+    return m->has_others && !m->has_archived ? ESDB_END : 0;
 }
 
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
-                      uint64_t end, struct esdb_error *err) {
-    struct missed m = {.stream = ""};
+                      uint64_t end, bool *has_archived, struct esdb_error *err) {
+    struct missed m = {.stream = "", .has_archived = has_archived};
     uint64_t tombstones_end;
     if (es_head_tombstones(db, 0, &tombstones_end) && tombstones_end < end)
         end = tombstones_end;
@@ -300,7 +306,7 @@ int esdb_overtaken(esdb *db, const struct esdb_query *q, struct esdb_error *err)
     int rc = es_stream_filter_init(&streams, q, err);
     if (rc < 0)
         return rc;
-    rc = es_removals_check(db, &streams, q, 0, UINT64_MAX, err);
+    rc = es_removals_check(db, &streams, q, 0, UINT64_MAX, NULL, err);
     es_stream_filter_release(&streams);
     return rc == ESDB_EINCOMPLETE ? 1 : rc;
 }

@@ -58,9 +58,10 @@ int es_removals_each(esdb *db, struct es_stream_filter *streams, const struct es
                      int (*fn)(void *context, const struct es_removal *r, struct esdb_error *err), void *context,
                      struct esdb_error *err);
 
-/* Returns ESDB_EINCOMPLETE if such a removal was recorded at or after the position `from`, and before `end`. */
+/* Returns ESDB_EINCOMPLETE if such a removal was recorded at or after the position `from`, and before `end`. Unless
+ * `has_archived` is NULL, a removal to archives only sets it. */
 int es_removals_check(esdb *db, struct es_stream_filter *streams, const struct esdb_query *q, uint64_t from,
-                      uint64_t end, struct esdb_error *err);
+                      uint64_t end, bool *has_archived, struct esdb_error *err);
 
 /* Sets *out if the record of a removal shows that the event with that version had a time outside the range. */
 int es_removed_had_other_time(esdb *db, struct esdb_text stream, uint64_t version, uint64_t first_epoch_us,

@@ -38,6 +38,9 @@ struct finding {
 static int take_event(void *context, const struct esdb_event *e) {
     struct finding *f = context;
     f->events++;
+    f->types->lack_metadata &= e->metadata.len == 0;
+    if (!es_removed_types_are_known(f->types))
+        return f->types->lack_metadata ? 0 : ESDB_END;
     if (e->event_type.len == 0 || fmt_text_equal(e->event_type, es_buffer_text(&f->previous)))
         return 0;
     es_buffer_clear(&f->previous);
@@ -47,7 +50,7 @@ static int take_event(void *context, const struct esdb_event *e) {
     if (f->string.failed)
         f->types->json[0] = '\0';
     add(f->types, es_buffer_text(&f->string));
-    return es_removed_types_are_known(f->types) ? 0 : ESDB_END;
+    return 0;
 }
 
 void es_removed_types_find(esdb *db, struct esdb_text stream, uint64_t first, uint64_t last,
@@ -58,7 +61,7 @@ void es_removed_types_find(esdb *db, struct esdb_text stream, uint64_t first, ui
     q.to_version = last;
     *out = ES_NO_REMOVED_TYPES;
     if (es_each_event(db, &q, take_event, &f, NULL) < 0 || f.events != last - first + 1)
-        out->json[0] = '\0';
+        *out = (struct es_removed_types){0};
     es_buffer_release(&f.previous);
     es_buffer_release(&f.string);
 }
@@ -77,9 +80,17 @@ void es_removed_types_read(struct esdb_text value, struct es_removed_types *out)
     out->json[value.len] = '\0';
 }
 
+void es_removed_types_put(const struct es_removed_types *t, struct es_buffer *out) {
+    if (es_removed_types_are_known(t))
+        es_put_json(out, "types", fmt_text(t->json));
+    if (t->lack_metadata)
+        es_put_bool(out, "metadata", false);
+}
+
 void es_removed_types_join(struct es_removed_types *sum, const struct es_removed_types *more) {
     struct fmt_json_walk walk;
     struct esdb_text string;
+    sum->lack_metadata &= more->lack_metadata;
     if (!es_removed_types_are_known(more)) {
         sum->json[0] = '\0';
         return;

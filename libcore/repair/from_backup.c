@@ -18,7 +18,7 @@ typedef int step(struct es_repairing *r, esdb *db, struct esdb_error *err);
 /* Each step has a handle of its own, which remembers nothing of the damage that the earlier ones have repaired. */
 static int take_step(struct es_repairing *r, const char *store, step *fn, struct esdb_error *err) {
     esdb *db;
-    int rc = esdb_open(store, ESDB_APPEND, &db, err);
+    int rc = es_open(store, ESDB_APPEND, &db, err);
     if (rc < 0)
         return rc;
     rc = fn(r, db, err);

@@ -10,6 +10,7 @@
 #include "libcore/os/calls.h"
 #include "libcore/repair/repair_steps.h"
 #include "libcore/retention/heal_segment.h"
+#include "libcore/store/store.h"
 
 static bool go_on(void *context, uint64_t bytes) {
     (void)context, (void)bytes;
@@ -80,7 +81,7 @@ static int splice_frames(struct segment_repair *x, struct esdb_error *err) {
 static int install(const struct segment_repair *x, struct es_healing *h, struct esdb_error *err) {
     struct esdb_error why = {0};
     esdb *db;
-    int rc = esdb_open(x->db->path, ESDB_APPEND, &db, err);
+    int rc = es_open(x->db->path, ESDB_APPEND, &db, err);
     if (rc < 0)
         return rc;
     rc = es_heal_segment(db, h, &why);

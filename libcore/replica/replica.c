@@ -23,6 +23,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/log/tail_scan.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 #define LOCK_TIMEOUT_MS 500 /* the daemon answers nobody while it waits */
 
@@ -285,7 +286,7 @@ int es_replica_open(const char *path, struct es_replica **out, struct esdb_error
     if (!r)
         return es_fail(err, -ENOMEM, "%s", path);
     es_leave_reads_unchecked(); /* this process would wait for itself */
-    int rc = esdb_open(path, ESDB_APPEND, &r->db, err);
+    int rc = es_open(path, ESDB_APPEND, &r->db, err);
     if (rc < 0)
         goto err_closed;
     if (!r->db->settings.replicated)

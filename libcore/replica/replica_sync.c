@@ -12,6 +12,7 @@
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
 #include "libcore/replica/replica_internal.h"
+#include "libcore/store/store.h"
 
 struct es_replica_syncer {
     struct es_replica *replica;
@@ -26,7 +27,7 @@ int es_replica_syncer_open(struct es_replica *r, struct es_replica_syncer **out,
     if (!s)
         return es_fail(err, -ENOMEM, "%s", r->db->path);
     s->replica = r;
-    int rc = esdb_open(r->db->path, ESDB_APPEND, &s->db, err);
+    int rc = es_open(r->db->path, ESDB_APPEND, &s->db, err);
     if (rc < 0) {
         free(s);
         return rc;
@@ -71,7 +72,7 @@ int es_replica_sync(struct es_replica_syncer *s, uint64_t *upto, struct esdb_err
 int es_replica_convert(const char *path, uint64_t incarnation, struct es_raft_state *state, struct esdb_error *err) {
     esdb *db;
     struct es_tail tail;
-    int rc = esdb_open(path, ESDB_APPEND, &db, err);
+    int rc = es_open(path, ESDB_APPEND, &db, err);
     if (rc < 0)
         return rc;
     rc = es_lock_append(db, err);

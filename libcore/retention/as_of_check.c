@@ -17,6 +17,7 @@
 #include "libcore/query/lost_versions.h"
 #include "libcore/query/one_event.h"
 #include "libcore/query/removals.h"
+#include "libcore/store/range_check.h"
 
 /* One check. */
 struct past {
@@ -163,6 +164,18 @@ static int find_removed(const struct past *p, struct esdb_text stream, uint64_t 
     return rc;
 }
 
+/* Returns whether the records of the stream's removals show that the query would have selected none of their events. */
+static bool are_removals_unselected(const struct past *p, struct esdb_text stream) {
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED};
+    struct esdb_query today = *p->q;
+    today.flags = (today.flags & ~(unsigned)(ESDB_ALL | ESDB_REGEX)) | ESDB_LITERAL;
+    today.streams = &stream;
+    today.stream_count = 1;
+    today.to_position = MIN(today.to_position, today.as_of);
+    today.as_of = UINT64_MAX;
+    return es_range_check(p->db, &today, &check, NULL) == 0 && !check.has_met_damage;
+}
+
 /* Sets *out if events of one stream that were visible at as_of are known to be missing now. */
 static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out, struct esdb_error *err) {
     struct es_stream_tombstones then, now;
@@ -185,6 +198,8 @@ static int stream_lacks(const struct past *p, struct esdb_text stream, bool *out
         uint64_t before = now.truncated_before - later;
         there = is_archived(p, stream, first, before > p->q->to_version ? p->q->to_version + 1 : before);
     }
+    if (rc == 0 && !there && !now.closed && now.deleted_before == then.deleted_before && !p->but_erased)
+        there = are_removals_unselected(p, stream);
     *out = !there;
     return rc == 0 && there && !p->but_erased ? erased_since(p, stream, out, err) : rc;
 }

@@ -4,6 +4,7 @@
 #include "libcore/base/each.h"
 #include "libcore/index/link_stream.h"
 #include "libcore/retention/holders.h"
+#include "libcore/retention/retention.h"
 
 static struct es_loss loss_of(const struct es_old_archive *old) {
     return (struct es_loss){ES_LOSS_EXPIRY, ES_ARCHIVE_STREAM(old->entry), old->entry->from, old->entry->to + 1, 0};
@@ -94,7 +95,8 @@ static bool take_out_needed(struct es_expiry *x) {
     return left < count;
 }
 
-int es_expiry_keep_needed(struct es_expiry *x, bool gives_up, bool is_dry_run, bool *has_kept, struct esdb_error *err) {
+static int keep_for_states(struct es_expiry *x, bool gives_up, bool is_dry_run, bool *has_kept,
+                           struct esdb_error *err) {
     struct es_needs needs = {.db = x->location->db};
     struct esdb_error why = {0};
     bool is_any_needed = false;
@@ -113,6 +115,72 @@ int es_expiry_keep_needed(struct es_expiry *x, bool gives_up, bool is_dry_run, b
     return es_pass_on(err, rc, &why);
 }
 
+/* ---- subscriptions and links ---- */
+
+static bool mark_unread(struct es_expiry *x, const struct es_holds *holds) {
+    bool is_any_unread = false;
+    for (ES_EACH(es_old_archive, old, x->old)) {
+        struct esdb_text holder;
+        old->is_needed = es_holds_find_in_archives(holds, ES_ARCHIVE_STREAM(old->entry), &holder) <= old->last_position;
+        is_any_unread |= old->is_needed;
+    }
+    return is_any_unread;
+}
+
+/* Names the one that is furthest behind in each stream, once for all streams in which it is. */
+static void name_consumers(const struct es_expiry *x, const struct es_holds *holds) {
+    for (ES_EACH(es_hold, hold, holds->hold)) {
+        struct es_few_streams streams = {0};
+        struct esdb_text stream = FMT_TEXT(""), name = {holds->text.chars + hold->name_at, hold->name_len}, holder;
+        char text[ES_WARNING_ROOM];
+        if (!hold->reads_archives || ((const void *)hold != holds->hold.at && hold[-1].name_at == hold->name_at))
+            continue;
+        for (ES_EACH(es_old_archive, old, x->old)) {
+            if (!old->is_needed || fmt_text_equal(stream, ES_ARCHIVE_STREAM(old->entry)))
+                continue;
+            stream = ES_ARCHIVE_STREAM(old->entry);
+            if (es_holds_find_in_archives(holds, stream, &holder) < UINT64_MAX && holder.at == name.at)
+                es_few_streams_add(&streams, stream);
+        }
+        const bool is_link = fmt_is_link_stream(name);
+        name = is_link ? fmt_name_after(name, FMT_LINK_PREFIX) : name;
+        if (streams.count > 0)
+            es_notice("%s: archives are kept for the %s %.*s, which has not processed their events; let it run "
+                      "(--ignore-subscriptions removes them)",
+                      es_few_streams_print(&streams, text), is_link ? "link" : "subscription", (int)name.len, name.at);
+    }
+}
+
+static int keep_for_consumers(struct es_expiry *x, bool *has_kept, struct esdb_error *err) {
+    struct es_holds holds;
+    int rc = es_holds_load(x->location->db, &holds, err);
+    if (rc == 0 && mark_unread(x, &holds))
+        rc = es_expiry_excuse_copies(x, err);
+    if (rc == 0) {
+        name_consumers(x, &holds);
+        *has_kept |= take_out_needed(x);
+    }
+    es_holds_release(&holds);
+    return rc;
+}
+
+static bool has_consumer(esdb *db, struct esdb_text stream) {
+    struct es_holds holds;
+    struct esdb_text holder;
+    const bool has_one =
+        es_holds_load(db, &holds, nullptr) < 0 || es_holds_find_in_archives(&holds, stream, &holder) < UINT64_MAX;
+    es_holds_release(&holds);
+    return has_one;
+}
+
+/* ---- everybody ---- */
+
+int es_expiry_keep_needed(struct es_expiry *x, const struct esdb_consent *consent, bool is_dry_run, bool *has_kept,
+                          struct esdb_error *err) {
+    const int rc = consent->ignore_subscriptions || x->old.len == 0 ? 0 : keep_for_consumers(x, has_kept, err);
+    return rc == 0 ? keep_for_states(x, consent->without_snapshot, is_dry_run, has_kept, err) : rc;
+}
+
 /* Asks only the log, so that most deletions need not read the location. */
 static bool may_be_needed(esdb *db, const struct es_archive_entry *e) {
     const struct es_loss loss = loss_of(&(struct es_old_archive){.entry = e});
@@ -122,10 +190,11 @@ static bool may_be_needed(esdb *db, const struct es_archive_entry *e) {
                        ? es_needs_find(&needs, &loss, ES_NEEDS_OF_STATES, lower_to_need, &needed, NULL)
                        : 0;
     es_needs_release(&needs);
-    return rc != 0 || needed < loss.before;
+    return rc != 0 || needed < loss.before || has_consumer(db, loss.stream);
 }
 
-int es_archive_delete_by_hand(esdb_archive *a, const char *key, bool gives_up, struct esdb_error *err) {
+int es_archive_delete_by_hand(esdb_archive *a, const char *key, const struct esdb_consent *consent,
+                              struct esdb_error *err) {
     struct es_expiry x = {.location = a, .is_named = true};
     struct es_archive_entry e;
     bool is_kept = false;
@@ -133,11 +202,11 @@ int es_archive_delete_by_hand(esdb_archive *a, const char *key, bool gives_up, s
     if (es_archive_entry_parse(key, &e, NULL) == 0 && may_be_needed(a->db, &e))
         rc = es_expiry_plan_one(&x, &e, err);
     if (rc == 0 && x.old.len > 0)
-        rc = es_expiry_keep_needed(&x, gives_up, false, &is_kept, err);
+        rc = es_expiry_keep_needed(&x, consent, false, &is_kept, err);
     if (rc == 0 && x.old.len > 0) /* --strict must refuse before anything is deleted */
         rc = es_audience_check(es_audience(), err);
     es_expiry_release(&x);
     if (rc == 0 && is_kept)
-        return es_fail(err, ESDB_ENEEDED, "%s: was not deleted, because a saved state needs its events", key);
+        return es_fail(err, ESDB_ENEEDED, "%s: was not deleted, because a reader still needs its events", key);
     return rc == 0 ? esdb_archive_delete(a, key, err) : rc;
 }

@@ -23,6 +23,7 @@ struct es_hold {
     bool literal;
     bool is_parked;                  /* of a parked event, rather than of a selector */
     bool takes_notices;              /* ESDB_WITH_ERASURES */
+    bool reads_archives;             /* false for a projection, which is asked as a saved state */
     size_t name_at, name_len;        /* in es_holds.text */
     size_t streams_at, stream_count; /* each: u32 length, text; in es_holds.text */
     size_t regex_count;              /* regular expressions, which are there instead. Then it has `all` */
@@ -42,6 +43,8 @@ void es_holds_release(struct es_holds *h);
 uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* The same among those that take notices of erasures. */
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
+/* The same among those that read archives. */
+uint64_t es_holds_find_in_archives(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder);
 /* Warns of each subscription, projection and link whose selector spells out the name of the stream. */
 void es_holds_warn_of_name(const struct es_holds *h, struct esdb_text stream);
 /* Adds the JSON members that say, without its name, who selects a stream. By them, a node that was away can tell which saved

@@ -137,23 +137,6 @@ static int add_part(esdb *db, struct es_holds *h, struct es_hold hold, struct es
     return rc < 0 ? rc : 0;
 }
 
-/* Adds what the record of a subscription selects. One that is not understood selects everything. */
-static int add_record(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub,
-                      const struct esdb_event *e, struct esdb_error *err) {
-    struct es_sub_record record = {0};
-    if (es_sub_decode_record(e, &record) == -ENOMEM)
-        return -ENOMEM;
-    add_streams(h, &hold, fmt_text(record.selector));
-    free(record.selector);
-    hold.parts = record.parts;
-    if (hold.parts == 0)
-        add_hold(h, &hold);
-    int rc = 0;
-    for (hold.part = 1; rc == 0 && hold.part <= hold.parts; hold.part++)
-        rc = add_part(db, h, hold, sub, record.start, err);
-    return rc;
-}
-
 /* Adds a parked event, which may be delivered again: neither it nor later events of its stream may be removed. */
 static int add_parked(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub,
                       const struct esdb_parked_entry *entry, struct esdb_error *err) {
@@ -183,6 +166,24 @@ static int add_all_parked(esdb *db, struct es_holds *h, const struct es_hold *ho
     return rc;
 }
 
+/* Adds the parked events of a subscription, and what its record selects. One that is not understood selects everything. */
+static int add_record(esdb *db, struct es_holds *h, struct es_hold hold, struct esdb_text sub,
+                      const struct esdb_event *e, struct esdb_error *err) {
+    struct es_sub_record record = {0};
+    if (es_sub_decode_record(e, &record) == -ENOMEM)
+        return -ENOMEM;
+    hold.reads_archives = record.reads_archives && record.owner != ES_SUB_OWNER_PROJECTION;
+    int rc = add_all_parked(db, h, &hold, sub, err);
+    add_streams(h, &hold, fmt_text(record.selector));
+    free(record.selector);
+    hold.parts = record.parts;
+    if (hold.parts == 0)
+        add_hold(h, &hold);
+    for (hold.part = 1; rc == 0 && hold.part <= hold.parts; hold.part++)
+        rc = add_part(db, h, hold, sub, record.start, err);
+    return rc;
+}
+
 /* Adds the subscription whose newest event in "$sub:NAME" is `e`. ESDB_END: its record is missing and `anyway` is
  * false. */
 static int add_subscription(esdb *db, struct es_holds *h, struct esdb_text stream, const struct esdb_event *e,
@@ -201,9 +202,7 @@ static int add_subscription(esdb *db, struct es_holds *h, struct esdb_text strea
         return 0;
     struct es_hold hold = hold_of(h, "", sub);
     hold.position = state.position;
-    int rc = add_all_parked(db, h, &hold, sub, err);
-    if (rc == 0)
-        rc = es_one_event(db, stream, (int64_t)state.record, &cursor, &r, err);
+    int rc = es_one_event(db, stream, (int64_t)state.record, &cursor, &r, err);
     if (rc == ESDB_END && anyway) /* the selected streams are no longer known */
         return add_record(db, h, hold, sub, &(struct esdb_event){0}, err);
     if (rc != 0)
@@ -245,6 +244,7 @@ static int add_link(esdb *db, struct es_holds *h, struct esdb_text link, struct 
     if (rc == 0) {
         (void)es_link_decode_checkpoint(&e, &checkpoint);
         hold.position = checkpoint.position;
+        hold.reads_archives = checkpoint.reads_archives;
         esdb_cursor_close(cursor);
     }
     add_streams(h, &hold, selector);
@@ -337,12 +337,18 @@ static bool wants(const struct es_holds *h, const struct es_hold *hold, struct e
     return found && (hold->parts == 0 || esdb_partition(stream, hold->parts) == hold->part);
 }
 
-static uint64_t find_lowest(const struct es_holds *h, struct esdb_text stream, bool of_notices,
+enum among { AMONG_ALL, AMONG_TAKERS_OF_NOTICES, AMONG_READERS_OF_ARCHIVES };
+
+static bool is_among(const struct es_hold *hold, enum among among) {
+    return among == AMONG_ALL || (among == AMONG_TAKERS_OF_NOTICES ? hold->takes_notices : hold->reads_archives);
+}
+
+static uint64_t find_lowest(const struct es_holds *h, struct esdb_text stream, enum among among,
                             struct esdb_text *holder) {
     uint64_t lowest = UINT64_MAX;
     const struct es_hold *hold = (const struct es_hold *)(const void *)h->hold.at;
     for (size_t i = 0; i < h->hold.len / sizeof *hold; i++)
-        if (hold[i].position < lowest && (hold[i].takes_notices || !of_notices) && wants(h, &hold[i], stream)) {
+        if (hold[i].position < lowest && is_among(&hold[i], among) && wants(h, &hold[i], stream)) {
             lowest = hold[i].position;
             *holder = (struct esdb_text){(const char *)h->text.at + hold[i].name_at, hold[i].name_len};
         }
@@ -350,11 +356,15 @@ static uint64_t find_lowest(const struct es_holds *h, struct esdb_text stream, b
 }
 
 uint64_t es_holds_find(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
-    return find_lowest(h, stream, false, holder);
+    return find_lowest(h, stream, AMONG_ALL, holder);
 }
 
 uint64_t es_holds_find_notices(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
-    return find_lowest(h, stream, true, holder);
+    return find_lowest(h, stream, AMONG_TAKERS_OF_NOTICES, holder);
+}
+
+uint64_t es_holds_find_in_archives(const struct es_holds *h, struct esdb_text stream, struct esdb_text *holder) {
+    return find_lowest(h, stream, AMONG_READERS_OF_ARCHIVES, holder);
 }
 
 /* ---- names that are about to be removed ---- */

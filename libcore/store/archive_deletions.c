@@ -1,12 +1,17 @@
 /* archive_deletions.c: see archive_deletions.h. */
 #include "libcore/store/archive_deletions.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
+#include "libcore/base/each.h"
 #include "libcore/base/number.h"
+#include "libcore/log/shared_head.h"
 #include "libcore/query/one_event.h"
+#include "libcore/query/removals.h"
 #include "libcore/store/archive_expired_ranges.h"
 
 bool es_archive_deletion_read(const struct esdb_event *e, struct es_archive_deletion *out) {
@@ -84,4 +89,45 @@ bool es_archive_deletions_cover(const struct es_buffer *deletions, uint64_t stre
         }
     }
     return first > last;
+}
+
+struct later_deletions {
+    const esdb *db;
+    const struct esdb_query *unread;
+    uint64_t since;
+    struct es_buffer all;
+};
+
+static int report_if_deleted(void *context, const struct es_removal *r, struct esdb_error *err) {
+    const struct later_deletions *later = context;
+    const struct esdb_query *q = later->unread;
+    size_t count;
+    const struct es_archive_deletion *d =
+        es_archive_deletions_of(&later->all, es_origin_name(later->db->settings.user.store_id, r->stream), &count);
+    for (; r->archived && count > 0; d++, count--) {
+        const uint64_t first = MAX(MAX(d->from, r->first_version), q->from_version);
+        const uint64_t last = MIN(MIN(d->to, r->last_version), q->to_version);
+        const bool was_read = d->has_expired && (d->last_position < q->from_position || d->last_epoch_us < q->since_us);
+        if (d->position >= later->since && first <= last && !was_read)
+            return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
+                                  "the archives of events up to version %" PRIu64 " were deleted before they were read",
+                                  d->to);
+    }
+    return 0;
+}
+
+int es_archive_deletions_check_since(esdb *db, struct es_stream_filter *streams, const struct esdb_query *unread,
+                                     uint64_t since, struct esdb_error *err) {
+    struct later_deletions later = {.db = db, .unread = unread, .since = since};
+    uint64_t tombstones_end;
+    bool has_later = false;
+    if (es_head_tombstones(db, 0, &tombstones_end) && tombstones_end <= unread->from_position)
+        return 0;
+    int rc = es_archive_deletions_load(db, &later.all, err);
+    for (ES_EACH(es_archive_deletion, d, later.all))
+        has_later |= d->position >= since;
+    if (rc == 0 && has_later)
+        rc = es_removals_each(db, streams, unread, 0, UINT64_MAX, report_if_deleted, &later, err);
+    es_buffer_release(&later.all);
+    return rc;
 }

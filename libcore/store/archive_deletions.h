@@ -15,7 +15,7 @@ struct es_archive_deletion {
     uint64_t from, to;
     bool has_copies;    /* on other nodes, which delete them, too */
     uint64_t copies_to; /* the last version in its key; `to` is the last one that had left the log */
-    uint64_t position;  /* of the record, if it was read */
+    uint64_t position;  /* of the record, if it was read; of expired archives, where the log ended at the last expiry */
 
     bool has_expired;                      /* it stands for any number of archives: archive_expired_ranges.h */
     uint64_t last_position, last_epoch_us; /* then none of their events is later */
@@ -38,5 +38,12 @@ const struct es_archive_deletion *es_archive_deletions_of(const struct es_buffer
 
 /* Returns whether the archives of all the versions first .. last were deleted. */
 bool es_archive_deletions_cover(const struct es_buffer *deletions, uint64_t stream, uint64_t first, uint64_t last);
+
+struct es_stream_filter;
+
+/* Returns ESDB_EINCOMPLETE if archives with events of the range `unread` were deleted from the position `since` on. */
+[[nodiscard]] int es_archive_deletions_check_since(esdb *db, struct es_stream_filter *streams,
+                                                   const struct esdb_query *unread, uint64_t since,
+                                                   struct esdb_error *err);
 
 #endif

@@ -132,7 +132,7 @@ static int add_features_of_events(const char *path, struct esdb_error *err) {
     bool has_proofs, has_summary = false;
     esdb *db = NULL;
     records.flags = ESDB_WITH_SYSTEM; /* a pattern */
-    int rc = esdb_open(path, ESDB_READ, &db, err);
+    int rc = es_open(path, ESDB_READ, &db, err);
     if (rc == 0)
         rc = es_has_proofs(db, &has_proofs, err);
     if (rc == 0 && has_proofs)

@@ -218,7 +218,7 @@ static void restore_live_index(esdb *db) {
     es_live_close(db);
 }
 
-int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
+int es_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
     esdb *db = es_new_handle(path, flags);
     if (!db)
         return es_fail(err, -ENOMEM, "%s", path);

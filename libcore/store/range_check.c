@@ -52,7 +52,62 @@ static const char *effect_on_result(const struct esdb_query *range, struct esdb_
     return MAY_BE_INCOMPLETE "; to leave this stream out, name the streams that you need";
 }
 
+/* ---- the rule ---- */
+
+bool es_question_may_be_refused(const struct es_question *question, uint64_t end_position) {
+    return question->kind >= ES_MEASURES || question->start != ES_NO_START || question->until_us < UINT64_MAX ||
+           question->to_position < end_position - MIN(end_position, 1);
+}
+
+/* What cannot be read may have been a snapshot. */
+static bool is_ledger(esdb *db, struct esdb_text stream) {
+    char room[FMT_NAME_ROOM];
+    const struct esdb_text snapshots = fmt_name_join(room, FMT_SNAPSHOT_PREFIX, stream);
+    int64_t version = -1;
+    return snapshots.at && (es_stream_version_before(db, snapshots, UINT64_MAX, &version, NULL) < 0 || version >= 0);
+}
+
+/* Decides on destroyed events that the range would have selected. None of them follows `last`. */
+static bool refuse_answer(const struct search *s, struct esdb_text stream, struct es_truncation_end last) {
+    const struct es_question *asked = s->check->question;
+    if (!asked || asked->kind >= ES_NEEDS_ALL || asked->start == ES_STARTS_LATER)
+        return true;
+    if (asked->to_position < last.position || asked->until_us < last.epoch_us)
+        return true;
+    return (asked->kind == ES_MEASURES || asked->start == ES_STARTS_AT_ZERO) && is_ledger(s->db, stream);
+}
+
 /* ---- what retention has removed ---- */
+
+/* Deletions that cannot be read leave their events archived, which is the reading that refuses more. */
+static const struct es_buffer *deletions_of(struct search *s) {
+    if (!s->has_deletions && es_archive_deletions_load(s->db, &s->deletions, NULL) < 0)
+        es_buffer_clear(&s->deletions);
+    s->has_deletions = true;
+    return &s->deletions;
+}
+
+static uint64_t hashed_name_of(const struct search *s, const struct es_removal *r) {
+    return es_origin_name(s->db->settings.user.store_id, r->stream);
+}
+
+/* A summary may cover years of archives, of which only the oldest have expired. */
+static struct es_truncation_end find_last_destroyed(struct search *s, const struct es_removal *r) {
+    const struct es_truncation_end of_record = {r->last_position, r->last_epoch_us};
+    struct es_truncation_end last = {0};
+    size_t count = 0;
+    if (!r->archived || !s->check->question)
+        return of_record;
+    for (auto d = es_archive_deletions_of(deletions_of(s), hashed_name_of(s, r), &count); count > 0; d++, count--) {
+        if (d->to < r->first_version || d->from > r->last_version)
+            continue;
+        if (!d->has_expired)
+            return of_record;
+        last.position = MAX(last.position, MIN(d->last_position, r->last_position));
+        last.epoch_us = MAX(last.epoch_us, MIN(d->last_epoch_us, r->last_epoch_us));
+    }
+    return last;
+}
 
 static int check_archive(const struct search *s, const struct es_removal *r, struct esdb_error *err) {
     const int rc = r->archived ? s->check->is_archive_deleted(s->check->context, r, &s->range, err) : 0;
@@ -63,15 +118,10 @@ static int check_archive(const struct search *s, const struct es_removal *r, str
                           effect_on_result(&s->range, r->stream));
 }
 
-/* Deletions that cannot be read leave their events archived, which is the reading that refuses more. */
 static bool is_still_archived(struct search *s, const struct es_removal *r) {
     if (!r->archived || !s->check->opens_no_archives)
         return r->archived;
-    if (!s->has_deletions && es_archive_deletions_load(s->db, &s->deletions, NULL) < 0)
-        es_buffer_clear(&s->deletions);
-    s->has_deletions = true;
-    return !es_archive_deletions_cover(&s->deletions, es_origin_name(s->db->settings.user.store_id, r->stream),
-                                       r->first_version, r->last_version);
+    return !es_archive_deletions_cover(deletions_of(s), hashed_name_of(s, r), r->first_version, r->last_version);
 }
 
 static int check_removal(struct search *s, const struct es_removal *r, struct esdb_error *err) {
@@ -79,6 +129,8 @@ static int check_removal(struct search *s, const struct es_removal *r, struct es
     if (!es_selected_types_include(&s->types, &r->types))
         return 0;
     s->check->has_met_removal = true;
+    if (!refuse_answer(s, r->stream, find_last_destroyed(s, r)))
+        return 0;
     if (s->check->is_archive_deleted)
         return check_archive(s, r, err);
     if (is_still_archived(s, r) ? s->check->reads_archives : s->check->only_archived)
@@ -131,11 +183,6 @@ int es_range_each_tombstone(esdb *db, const struct esdb_query *q, enum fmt_tombs
     return each_record_since(db, tombstones_query(q, &type), q->since_us, fn, context, &(bool){false}, err);
 }
 
-static bool ends_before_range(const struct esdb_event *truncation, const struct esdb_query *q) {
-    struct es_truncation_end end;
-    return es_truncation_end_read(truncation, &end) && (end.position < q->from_position || end.epoch_us < q->since_us);
-}
-
 static bool find_trace(esdb *db, struct esdb_text stream, uint64_t version, struct es_event_trace *out) {
     return es_stream_trace(db, stream, version, out, NULL) == 0 && out->checksum != 0;
 }
@@ -179,7 +226,14 @@ static int check_truncation(struct search *s, const struct esdb_event *e, struct
     struct es_stream_tombstones now;
     uint64_t before;
     int64_t passed = -1; /* the last version before the range */
-    if (!es_json_number(e->data, "truncated_before", &before) || ends_before_range(e, &s->range))
+    struct es_truncation_end end = {0};
+    struct es_removed_types types;
+    if (!es_json_number(e->data, "truncated_before", &before))
+        return 0;
+    if (es_truncation_end_read(e, &end) && (end.position < s->range.from_position || end.epoch_us < s->range.since_us))
+        return 0;
+    es_truncation_types_read(e, &types);
+    if (!es_selected_types_include(&s->types, &types))
         return 0;
     int rc = leave_out_earlier_removals(s->db, stream, e, &before, err);
     if (rc == 0)
@@ -190,7 +244,7 @@ static int check_truncation(struct search *s, const struct esdb_event *e, struct
         !may_reach(s->db, &s->range, stream, es_stream_begin(stream, &now), before - 1))
         return rc;
     s->check->has_met_removal = true;
-    if (s->check->only_archived && before <= now.archived_from)
+    if ((s->check->only_archived && before <= now.archived_from) || !refuse_answer(s, stream, end))
         return 0;
     return es_fail_stream(err, ESDB_EINCOMPLETE, stream, "events before version %" PRIu64 " were truncated, %s", before,
                           effect_on_result(&s->range, stream));
@@ -367,7 +421,7 @@ static int check_unread(esdb *db, const struct esdb_query *q, struct esdb_error 
 
     if (begins_within_stream(db, q))
         return 0;
-    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST);
+    none.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_UPCAST | ESDB_WITH_ARCHIVES);
     none.select = fmt_text(NULL);
     none.limit = 0;
 

@@ -1,7 +1,11 @@
 /* range_check.h: answers for all interfaces whether the range of a query lacks events. esdb_range_lacks() is its public form.
  *
  * A range lacks removed events if a record of retention or of a truncation overlaps it, unless the stream was deleted since,
- * or the record has only types that the query does not select. */
+ * or the record shows that the query selects none of its events.
+ *
+ * Destroyed events refuse an answer that they could change. The exception is a question about what is left: one that names no start,
+ * and does not end before the last destroyed event. For a stream that has had a snapshot, such as a ledger, neither a statistic of
+ * values nor a start at position 0 is such a question. */
 #ifndef ES_STORE_RANGE_CHECK_H
 #define ES_STORE_RANGE_CHECK_H
 
@@ -12,11 +16,28 @@
 
 struct es_removal;
 
+/* What a reader asks, as far as it decides whether destroyed events refuse the answer. */
+struct es_question {
+    enum es_question_kind {
+        ES_LISTS,
+        ES_COUNTS,
+        ES_MEASURES,  /* a sum, a mean or another statistic of values */
+        ES_NEEDS_ALL, /* it names versions, or computes a state */
+        ES_DECIDES    /* an append will rest on the answer */
+    } kind;
+    enum es_start { ES_NO_START, ES_STARTS_AT_ZERO, ES_STARTS_LATER } start;
+    uint64_t to_position, until_us; /* where it ends, before a limit has narrowed its range */
+};
+
+/* Returns whether any destroyed event could refuse the answer, so that it pays to search for some. */
+bool es_question_may_be_refused(const struct es_question *question, uint64_t end_position);
+
 struct es_range_check {
     enum esdb_lack reason;
 
     /* The rest is for ESDB_LACK_REMOVED. */
-    bool reads_archives;    /* so archived events do not count: the read fails if it does not find them */
+    const struct es_question *question; /* NULL: every removed event counts */
+    bool reads_archives;                /* so archived events do not count: the read fails if it does not find them */
     bool is_for_append;     /* a writer has the index of names, which can spare it the removals of other streams */
     bool only_archived;     /* to learn whether reading archives would add events */
     bool opens_no_archives; /* so the check itself counts events as destroyed once their archives were deleted */

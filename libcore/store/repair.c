@@ -20,6 +20,7 @@
 #include "libcore/log/segment_chain.h"
 #include "libcore/log/shared_head.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 /* ---- derived files ---- */
 
@@ -182,7 +183,7 @@ static int repair_locked(esdb *db, struct esdb_error *err) {
 
 int esdb_repair(const char *path, struct esdb_error *err) {
     esdb *db;
-    int rc = esdb_open(path, ESDB_APPEND, &db, err);
+    int rc = es_open(path, ESDB_APPEND, &db, err);
     if (rc < 0)
         return rc;
     rc = es_ask_daemon_to_heal(db, err);

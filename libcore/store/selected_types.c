@@ -47,10 +47,32 @@ static bool compile(struct es_selected_types *s) {
     return restricts;
 }
 
+/* Upcasting may add metadata. */
+static bool selects_by_metadata(const struct esdb_query *q) {
+    struct es_pool pool = {0};
+    struct es_union u = {0};
+    size_t tagged = 0;
+    if (q->flags & (ESDB_INVERT | ESDB_UPCAST))
+        return false;
+    if (q->tag_count > 0 || q->where_count > 0)
+        return true;
+    if (q->match.at && es_union_parse(&pool, q->match, &u, NULL) == 0)
+        while (tagged < u.count && u.sets[tagged].tag_count > 0)
+            tagged++;
+    es_pool_release(&pool);
+    return tagged > 0 && tagged == u.count;
+}
+
 bool es_selected_types_include(struct es_selected_types *s, const struct es_removed_types *removed) {
     char name[ES_REMOVED_TYPES_MAX];
     struct fmt_json_walk walk;
     struct esdb_text string;
+    if (removed->lack_metadata && !s->knows_metadata) {
+        s->needs_metadata = selects_by_metadata(s->query);
+        s->knows_metadata = true;
+    }
+    if (removed->lack_metadata && s->needs_metadata)
+        return false;
     if (!es_removed_types_are_known(removed))
         return true;
     if (s->state == ES_TYPES_UNCOMPILED)

@@ -36,4 +36,7 @@ int es_open_lock(esdb *db, struct esdb_error *err);
 int es_check_file_system(const esdb *db, enum es_fs fs, struct esdb_error *err); /* ESDB_EDENIED: not for appends */
 int es_check_settings(const struct esdb_settings *s, struct esdb_error *err);
 
+/* Like esdb_open(), for the library's own handles, whose cursors cannot read archives. */
+[[nodiscard]] int es_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err);
+
 #endif

@@ -16,11 +16,24 @@ int esdb_cursor_open(esdb *db, const struct esdb_query *q, esdb_cursor **out, st
     static const struct es_upcasting upcasting = {esdb_upcaster_open, esdb_upcaster_read, esdb_upcaster_position,
                                                   esdb_upcaster_explain, esdb_upcaster_close};
     const struct esdb_text stream = q->stream_count == 1 ? q->streams[0] : (struct esdb_text){0};
-    const int rc = q->flags & ES_OMITS_SILENTLY ? 0 : es_begin_read(db, stream, err);
+    int rc = q->flags & ES_OMITS_SILENTLY ? 0 : es_begin_read(db, stream, err);
     if (rc < 0)
         return rc;
     es_release_replaced(db);
-    return es_cursor_open(db, q, &upcasting, out, err);
+    if (!(q->flags & ESDB_WITH_ARCHIVES))
+        return es_cursor_open(db, q, &upcasting, out, err);
+
+    esdb_cursor *c = NULL;
+    struct esdb_query log = *q;
+    log.flags &= ~(unsigned)ESDB_WITH_ARCHIVES;
+    rc = es_cursor_open(db, &log, &upcasting, &c, err);
+    if (rc == 0)
+        rc = esdb_cursor_add_archives(c, q, NULL, err);
+    if (rc == 0)
+        *out = c;
+    else
+        esdb_cursor_close(c);
+    return rc;
 }
 
 int esdb_cursor_resume(esdb *db, const struct esdb_query *q, const struct esdb_bookmark *from, unsigned ignore,
@@ -106,7 +119,7 @@ static int stop_at_first_match(esdb *db, const struct esdb_query *q, uint64_t *e
  * reader can see, or else at the end. The conflict is left to the append, which may be an idempotent repeat. */
 int esdb_seen_before(esdb *db, const struct esdb_query *q, uint64_t end_position, char **out, struct esdb_error *err) {
     struct esdb_query later = *q;
-    later.flags &= ~(unsigned)ESDB_REVERSE;
+    later.flags &= ~(unsigned)(ESDB_REVERSE | ESDB_WITH_ARCHIVES);
     later.to_position = later.to_version = later.until_us = later.as_of = UINT64_MAX;
     later.limit = 1;
     later.step_max = 0;

@@ -266,7 +266,7 @@ static int add(const struct change *c, const struct state *s, const struct fmt_t
     else if (c->by_retention)
         rc = put_removal(c, s, &metadata, err);
     else if (l->kind == FMT_TOMBSTONE_TRUNCATED)
-        es_truncation_end_put(c->db, c->stream, l->truncated_before, &metadata);
+        es_truncation_end_put(c->db, c->stream, s->tombstones.first_version, l->truncated_before, &metadata);
     if (rc == 0)
         rc = list_kept(c, s, &kept, err);
     if (rc == 0)

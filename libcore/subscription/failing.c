@@ -24,7 +24,7 @@ struct search {
 /* ESDB_END: the event was deleted, truncated or parked since it failed. */
 static int check_waiting(const struct search *search, struct esdb_text stream, uint64_t position) {
     const unsigned with = fmt_is_system(stream) ? ESDB_WITH_SYSTEM : ESDB_WITH_ERASURES; /* it may be a notice */
-    struct esdb_query q = es_stream_query(&stream, with | ES_OMITS_SILENTLY);
+    struct esdb_query q = es_stream_query(&stream, with | ES_OMITS_SILENTLY | es_sub_archive_flag(search->sub));
     struct esdb_parked_entry parked;
     struct esdb_event e;
     esdb_cursor *cursor;
@@ -34,9 +34,10 @@ static int check_waiting(const struct search *search, struct esdb_text stream, u
     q.from_position = q.to_position = position;
     if ((rc = esdb_cursor_resume(search->sub->db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, search->err)) != 0)
         return rc;
-    rc = esdb_cursor_next(cursor, &e, search->err);
+    struct esdb_error why = {0};
+    rc = esdb_cursor_next(cursor, &e, &why);
     esdb_cursor_close(cursor);
-    return rc;
+    return rc == ESDB_EINCOMPLETE ? 0 : es_pass_on(search->err, rc, &why); /* it waits in an archive that is away */
 }
 
 static int note_record(void *context, const struct esdb_event *e) {

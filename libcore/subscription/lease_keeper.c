@@ -3,6 +3,7 @@
 #include "libcore/base/wait.h"
 #include "libcore/index/replaced_files.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 #include "libcore/subscription/subscription.h"
 
 enum { LOOKS = 12 /* in the time of a lease */, LOOK_MIN_MS = 50 };
@@ -52,7 +53,7 @@ static void release(struct es_lease_keeper *k) {
 }
 
 int es_lease_keeper_start(struct es_lease_keeper *k, const esdb_subscription *held, struct esdb_error *err) {
-    int rc = esdb_open(esdb_path(held->db), ESDB_APPEND, &k->db, err);
+    int rc = es_open(esdb_path(held->db), ESDB_APPEND, &k->db, err);
 
     if (rc != 0)
         return rc;

@@ -175,6 +175,7 @@ static int count_waiting(struct member *member, size_t count, uint64_t max, stru
     if (rc < 0)
         return rc;
     struct esdb_query q = *esdb_selector_query(selector);
+    q.flags |= es_sub_archive_flag(s);
     q.from_position = s->state.position;
     if (s->part) {
         q.partition = s->part;
@@ -208,6 +209,8 @@ int esdb_subscription_lag(esdb_subscription *s, uint64_t max, struct esdb_subscr
 /* Returns 0 if they have the same selector and partition. */
 static int compare_choices(const esdb_subscription *x, const esdb_subscription *y) {
     int order = fmt_text_compare(fmt_text(x->record.selector), fmt_text(y->record.selector));
+    if (order == 0)
+        order = x->record.reads_archives - y->record.reads_archives;
     if (order == 0)
         order = (x->record.parts > y->record.parts) - (x->record.parts < y->record.parts);
     return order ? order : (x->part > y->part) - (x->part < y->part);

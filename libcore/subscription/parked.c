@@ -78,17 +78,20 @@ static int expect_event(esdb *db, const struct esdb_parked *p, esdb_batch *b, st
 }
 
 /* Likewise for a copy, which may descend from any stream. */
-static int expect_copy(esdb *db, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+static int expect_copy(const esdb_subscription *s, const struct esdb_parked *p, esdb_batch *b, struct esdb_error *err) {
+    struct esdb_query q = es_stream_query(&p->stream_id, ESDB_WITH_SYSTEM | es_sub_archive_flag(s));
     struct esdb_event copy;
-    esdb_cursor *cursor;
+    esdb_cursor *cursor = NULL;
+    esdb *db = s->db;
     uint64_t end;
     int rc = esdb_end_position(db, &end, err);
+    q.from_version = q.to_version = p->version;
     if (rc == 0)
-        rc = es_one_event(db, p->stream_id, (int64_t)p->version, &cursor, &copy, err);
-    if (rc != 0)
-        return rc;
+        rc = esdb_cursor_resume(db, &q, NULL, ESDB_IGNORE_REMOVALS, &cursor, err);
+    if (rc == 0)
+        rc = esdb_cursor_next(cursor, &copy, err);
     esdb_cursor_close(cursor);
-    return es_copies_expect_no_erasure(b, db, end, err);
+    return rc != 0 ? rc : es_copies_expect_no_erasure(b, db, end, err);
 }
 
 /* The type alone does not tell: an appended event may have it too. */
@@ -121,7 +124,7 @@ static int try_to_record(esdb_subscription *s, const char *type, const struct es
         return rc;
     esdb_batch_clear(b);
     if (es_copies_are_in(p->stream_id))
-        rc = expect_copy(s->db, p, b, err);
+        rc = expect_copy(s, p, b, err);
     else if (!is_notice && p->stream_id.len > 0 && p->stream_id.len <= FMT_STREAM_ID_MAX &&
              !fmt_is_system(p->stream_id))
         rc = expect_event(s->db, p, b, err);

@@ -50,16 +50,19 @@ static int count_events(esdb *db, struct esdb_query q, const struct progress *ol
 }
 
 static int find_lack(esdb *db, const struct esdb_query *q, bool only_archived, bool *out, struct esdb_error *err) {
-    struct es_range_check check = {
-        .reason = ESDB_LACK_REMOVED, .only_archived = only_archived, .opens_no_archives = true};
+    struct es_range_check check = {.reason = ESDB_LACK_REMOVED,
+                                   .reads_archives = q->flags & ESDB_WITH_ARCHIVES,
+                                   .only_archived = only_archived,
+                                   .opens_no_archives = true};
     struct esdb_error why = {0};
     int rc = es_range_check(db, q, &check, &why);
     *out = rc == ESDB_EINCOMPLETE;
     return *out ? 0 : es_pass_on(err, rc, &why);
 }
 
-static int find_effect(const esdb_subscription *s, const struct progress *progress, uint64_t position,
+static int find_effect(const esdb_subscription *s, const struct progress *progress, const struct es_seek *seek,
                        struct es_seek_effect *out, struct esdb_error *err) {
+    const uint64_t position = seek->position;
     const struct es_sub_checkpoints *old = &progress->checkpoints;
     struct es_seek_effect effect = {.previous = old->lowest};
     esdb_selector *selector;
@@ -68,6 +71,7 @@ static int find_effect(const esdb_subscription *s, const struct progress *progre
         return rc;
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* doubts about events are for their consumer */
     struct esdb_query q = *esdb_selector_query(selector);
+    q.flags |= s->is_of_fold || seek->flags & ESDB_NO_ARCHIVE ? 0 : ESDB_WITH_ARCHIVES;
     rc = count_events(s->db, q, progress, position, &effect, err);
     if (rc == 0 && position < old->highest) {
         q.from_position = position;
@@ -125,7 +129,7 @@ static void report(const esdb_subscription *s, const struct es_seek *seek, const
         return;
     if (es_is_watched())
         report_positions(s, seek, old);
-    if (find_effect(s, progress, seek->position, &effect, &why) != 0) {
+    if (find_effect(s, progress, seek, &effect, &why) != 0) {
         if (lies_ahead(seek))
             es_warn(ES_WARN_CLOCK,
                     "%s: the time lies in the future, so this skips all events from position %" PRIu64 " on", s->name,
@@ -159,11 +163,9 @@ int es_seek_preview(esdb_subscription *s, const struct es_seek *seek, struct es_
     if (rc == 0)
         rc = es_sub_check_owner(s, err);
     if (rc == 0)
-        rc = es_sub_check_replay(s, NULL, seek->position, seek->flags, err);
-    if (rc == 0)
         rc = load_progress(s, &old, err);
     if (rc == 0)
-        rc = find_effect(s, &old, seek->position, out, err);
+        rc = find_effect(s, &old, seek, out, err);
     if (rc == 0 && lies_ahead(seek) && out->skipped > 0)
         es_warn(ES_WARN_CLOCK, SKIPS_ALL, s->name, out->skipped, plural(out->skipped));
     es_recorded_release(&old.answers);

@@ -68,6 +68,8 @@ static void put_record(struct es_buffer *b, const struct es_sub_record *r) {
         es_put_number(b, "made_since", r->made_since);
     if (r->accepts_removals)
         es_put_bool(b, "accepts_removals", true);
+    if (r->reads_archives)
+        es_put_bool(b, "archives", true);
     es_put_number(b, "created_us", r->created_us);
 }
 
@@ -193,6 +195,7 @@ int es_sub_decode_record(const struct esdb_event *e, struct es_sub_record *out) 
     r.park = find_park_mode(data);
     (void)es_json_number(data, "made_since", &r.made_since);
     r.accepts_removals = fmt_text_is(fmt_json_get(data, "accepts_removals"), "true");
+    r.reads_archives = fmt_text_is(fmt_json_get(data, "archives"), "true");
     r.selector = strndup(selector.at, selector.len);
     if (!r.selector)
         return -ENOMEM;

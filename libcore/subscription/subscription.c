@@ -20,7 +20,6 @@
 #include "libcore/os/calls.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
-#include "libcore/store/log_only.h"
 #include "libcore/subscription/foreign_names.h"
 #include "libcore/subscription/lost_selector.h"
 #include "libcore/subscription/parked.h"
@@ -520,18 +519,6 @@ int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checke
                    (unsigned long long)position, (unsigned long long)end);
 }
 
-int es_sub_check_replay(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
-                        struct esdb_error *err) {
-    esdb_selector *recorded = NULL;
-    if (s->is_of_fold || flags & ESDB_NO_ARCHIVE)
-        return 0;
-    int rc = q ? 0 : esdb_selector_read(fmt_text(s->record.selector), &recorded, err);
-    if (rc == 0)
-        rc = es_refuse_archived_from(s->db, q ? q : esdb_selector_query(recorded), position, "a subscription", err);
-    esdb_selector_close(recorded);
-    return rc;
-}
-
 int esdb_subscription_remove(esdb_subscription *s, unsigned flags, struct esdb_error *err) {
     int rc = intrude(s, &(struct es_sub_change){.kind = ES_SUB_REMOVED, .flags = flags}, err);
     return rc < 0 ? rc : es_parked_drop_all(s->db, es_sub_name(s), err);
@@ -549,7 +536,7 @@ static bool uses_now(struct esdb_text program) {
 int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *err) {
     esdb_cursor *cursor;
     struct esdb_query trial = *q;
-    trial.flags |= ES_ALLOWS_MISTAKES;
+    trial.flags = (trial.flags | ES_ALLOWS_MISTAKES) & ~(unsigned)ESDB_WITH_ARCHIVES;
     int rc = esdb_cursor_resume(db, &trial, NULL, 0, &cursor, err);
     if (rc < 0)
         return rc;
@@ -568,15 +555,11 @@ static int try_query(esdb *db, const struct esdb_query *q, struct es_sub_record 
     return rc < 0 ? rc : esdb_selector_write(q, &record->selector, err);
 }
 
-/* Carries out a change whose event also has the selector of `q`. */
-static int replace_selector(esdb_subscription *s, const struct esdb_query *q, struct es_sub_change c,
-                            struct esdb_error *err) {
-    struct es_sub_record record = s->record;
-    int rc = try_query(s->db, q, &record, err);
-    if (rc < 0)
-        return rc;
+/* Carries out a change whose event also has this record. Takes over its selector. */
+static int replace_record(esdb_subscription *s, struct es_sub_record record, struct es_sub_change c,
+                          struct esdb_error *err) {
     c.record = &record;
-    rc = intrude(s, &c, err);
+    const int rc = intrude(s, &c, err);
     if (rc < 0) {
         free(record.selector);
         return rc;
@@ -587,8 +570,19 @@ static int replace_selector(esdb_subscription *s, const struct esdb_query *q, st
     return 0;
 }
 
+/* Sets the selector of a copy of the subscription's record to that of `q`, or if that is NULL, to a copy of its own. */
+static int give_selector(esdb_subscription *s, const struct esdb_query *q, struct es_sub_record *record,
+                         struct esdb_error *err) {
+    if (q)
+        return try_query(s->db, q, record, err);
+    record->selector = strdup(s->record.selector);
+    return record->selector ? 0 : es_fail(err, -ENOMEM, "%s", s->name);
+}
+
 int esdb_subscription_change(esdb_subscription *s, const struct esdb_query *q, unsigned flags, struct esdb_error *err) {
-    return replace_selector(s, q, (struct es_sub_change){.kind = ES_SUB_CHANGED, .flags = flags}, err);
+    struct es_sub_record record = s->record;
+    const int rc = give_selector(s, q, &record, err);
+    return rc < 0 ? rc : replace_record(s, record, (struct es_sub_change){.kind = ES_SUB_CHANGED, .flags = flags}, err);
 }
 
 int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
@@ -596,12 +590,16 @@ int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t posit
     struct es_sub_change c = {.kind = ES_SUB_SOUGHT, .moves = true, .position = position, .flags = flags};
     int rc = es_sub_check_start(s, position, &c.checked, err);
     if (rc == 0)
-        rc = es_sub_check_replay(s, q, position, flags, err);
-    if (rc == 0)
         rc = es_parked_next_version(s->db, es_sub_name(s), &c.parked_before_seek, err);
     if (rc < 0)
         return rc;
-    return q ? replace_selector(s, q, c, err) : intrude(s, &c, err);
+
+    struct es_sub_record record = s->record;
+    record.reads_archives = !s->is_of_fold && !((flags | (q ? q->flags : 0)) & ESDB_NO_ARCHIVE);
+    if (!q && record.reads_archives == s->record.reads_archives)
+        return intrude(s, &c, err);
+    rc = give_selector(s, q, &record, err);
+    return rc < 0 ? rc : replace_record(s, record, c, err);
 }
 
 int esdb_subscription_seek(esdb_subscription *s, uint64_t position, unsigned flags, struct esdb_error *err) {
@@ -623,12 +621,11 @@ int es_sub_draft(esdb *db, struct esdb_text name, const struct esdb_query *q, co
     s->record = *record;
     s->record.created_us = es_clock_us();
     s->is_of_fold = record->owner == ES_SUB_OWNER_PROJECTION;
+    s->record.reads_archives = !s->is_of_fold && !(q->flags & ESDB_NO_ARCHIVE);
     if (rc == 0)
         rc = es_sub_check_start(s, record->start, &s->record.checked, err);
     if (rc == 0)
         rc = try_query(db, q, &s->record, err);
-    if (rc == 0)
-        rc = es_sub_check_replay(s, q, record->start, 0, err);
     if (rc < 0) {
         esdb_subscription_close(s);
         return rc;

@@ -77,6 +77,7 @@ struct es_sub_record {
     uint32_t parts;   /* 0: whole */
     bool group;
     bool accepts_removals; /* the user has accepted what made_since says; versions up to 1.5 did not ask */
+    bool reads_archives;   /* it was created or moved without ESDB_NO_ARCHIVE; versions up to 2.0 read only the log */
     enum es_sub_owner owner;
     enum es_park_mode park;
     uint64_t made_since; /* of a projection: its state has nothing of what was truncated before this position */
@@ -169,10 +170,10 @@ int es_sub_check_query(esdb *db, const struct esdb_query *q, struct esdb_error *
  * reader that begins at the start, earlier removals are no loss; any other position says what the reader expects. */
 int es_sub_check_start(esdb_subscription *s, uint64_t position, uint64_t *checked, struct esdb_error *err);
 
-/* ESDB_EINCOMPLETE: a consumer that begins at the position would miss archived events, and neither the flags nor the query have
- * ESDB_NO_ARCHIVE. q NULL: the recorded selector. */
-int es_sub_check_replay(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,
-                        struct esdb_error *err);
+/* Returns the flag that the queries for its events need besides those of its selector. */
+static inline unsigned es_sub_archive_flag(const esdb_subscription *s) {
+    return s->record.reads_archives ? ESDB_WITH_ARCHIVES : 0;
+}
 
 /* As esdb_subscription_seek(). Unless `q` is NULL, the same event replaces the selector, so that both change or neither does. */
 int es_sub_move(esdb_subscription *s, const struct esdb_query *q, uint64_t position, unsigned flags,

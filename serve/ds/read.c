@@ -158,8 +158,7 @@ static bool check_start(struct http_request *r) {
     const struct esdb_text name = fmt_text(s->name);
     const struct esdb_query q = es_stream_query(&name, 0);
 
-    if (s->start == 0 || sv_parameter(r, "no-archive") ||
-        !es_read_needs_archives(r->db, &q, &(struct es_read_purpose){0}))
+    if (s->start == 0 || sv_parameter(r, "no-archive") || !es_read_needs_archives(r->db, &q))
         return true;
     return sv_problem(r, 409, ES_EXIT_INCOMPLETE,
                       "%s: its first messages were archived; /streams includes them, and no-archive begins after them",

@@ -17,6 +17,7 @@ struct http_options {
     const char *store; /* path of the store at /; NULL: none */
     const char *tls_cert, *tls_key;
     const char *access_log; /* a path, or "-"; NULL: none */
+    const char *archive;    /* the configured location of archives; may be NULL */
     bool without_tls, without_token, read_only, verbose, stamps;
     bool accepts_old_grants; /* on a node that is out of touch */
     unsigned connections_max, timeout_ms;

@@ -87,6 +87,7 @@ struct http_pool *sv_writers_of(struct http_served *s);
 void sv_notice_replacement(struct http_served *s); /* of the directory */
 void sv_notice_changes(struct http_served *s);     /* that, or new settings */
 int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err);
+void sv_use_archives(esdb *db); /* for a handle that was opened in another way */
 /* ESDB_EUSAGE: the store is not replicated, or its daemon does not know the question. */
 int sv_ask_daemon(esdb *db, const char *question, int timeout_ms);
 

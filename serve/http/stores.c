@@ -3,6 +3,8 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+#include "libcore/archive/archive_set.h"
+#include "libcore/ops/reader_checks.h"
 #include "libcore/os/read_budget.h"
 #include "serve/http/server.h"
 
@@ -78,12 +80,23 @@ static bool is_replicated(esdb *db) {
     return sv_ask_daemon(db, "leader", 0) != ESDB_EUSAGE;
 }
 
+/* The names of locations may belong to streams that a client may not read. */
+static int open_archives(esdb *db, esdb_archive **out, struct esdb_error *err) {
+    return es_archive_open_set(db, sv_options.archive, ES_HIDE_ALL_LOCATIONS, out, err);
+}
+
+void sv_use_archives(esdb *db) {
+    es_use_archives(db, open_archives, false);
+}
+
 int sv_open_store(struct http_served *s, esdb **out, struct esdb_error *err) {
     int rc = esdb_open(s->store.path, sv_options.read_only ? ESDB_READ : ESDB_APPEND, out, err);
 
-    if (rc == 0)
-        s->is_replicated = is_replicated(*out);
-    return rc;
+    if (rc != 0)
+        return rc;
+    sv_use_archives(*out);
+    s->is_replicated = is_replicated(*out);
+    return 0;
 }
 
 static struct http_pool *start_writers(bool for_replicated) {

@@ -27,17 +27,18 @@ bool sv_refuse_missing_cause(struct http_request *r) {
                       ES_SHELL_WORD(id));
 }
 
-static int open_archives(esdb *db, esdb_archive **out, struct esdb_error *err) {
-    return es_archive_open_set(db, NULL, ES_HIDE_ALL_LOCATIONS, out, err);
-}
-
 /* The reason for a failure could name a stream that the client may not read. */
-int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, struct es_archived_search *search,
+int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, esdb_cursor **cursor,
                            struct esdb_event *out, struct esdb_error *err) {
-    int rc;
+    struct esdb_query with_archives = *q;
 
-    *search = (struct es_archived_search){.db = r->db, .query = *q, .open = open_archives};
-    while ((rc = es_archived_search_next(search, out, NULL)) == 0 && !sv_may(r, ESDB_STREAM_READ, out->stream_id))
+    with_archives.flags |= ESDB_WITH_ARCHIVES;
+    esdb_cursor_close(*cursor);
+    *cursor = NULL;
+
+    int rc = esdb_cursor_open(r->db, &with_archives, cursor, NULL);
+
+    while (rc == 0 && (rc = esdb_cursor_next(*cursor, out, NULL)) == 0 && !sv_may(r, ESDB_STREAM_READ, out->stream_id))
         continue;
     if (rc >= 0)
         return rc;
@@ -51,7 +52,6 @@ int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, s
 bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
     struct esdb_text id = fmt_text(sv_parameter(r, "caused-by"));
     struct esdb_error err = {0};
-    struct es_archived_search archived = {0};
     struct esdb_event cause;
     struct esdb_query q;
     esdb_cursor *cursor;
@@ -68,11 +68,10 @@ bool sv_find_cause(struct http_request *r, struct http_append_options *o) {
     while ((rc = esdb_cursor_next(cursor, &cause, &err)) == 0 && !sv_may(r, ESDB_STREAM_READ, cause.stream_id))
         continue;
     if (rc == ESDB_END)
-        rc = sv_find_archived_cause(r, &q, &archived, &cause, &err);
+        rc = sv_find_archived_cause(r, &q, &cursor, &cause, &err);
     o->lacks_cause = rc == ESDB_END;
     if (rc >= 0)
         rc = es_append_add_cause(&o->request, id, o->lacks_cause ? NULL : &cause, &err);
-    es_archived_search_release(&archived);
     esdb_cursor_close(cursor);
     if (rc != 0)
         return sv_fail(r, rc, &err);

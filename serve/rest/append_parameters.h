@@ -2,7 +2,6 @@
 #ifndef SV_REST_APPEND_PARAMETERS_H
 #define SV_REST_APPEND_PARAMETERS_H
 
-#include "libcore/ops/archived_search.h"
 #include "libcore/options/append_options.h"
 #include "serve/rest/expect.h"
 
@@ -27,7 +26,7 @@ bool sv_parse_append(struct http_request *r, struct http_append_options *o);
 void sv_release_append(struct http_append_options *o);
 
 /* On a worker: finds an archived event of the query that the client may read. Release *search after using it, or a failure. */
-int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, struct es_archived_search *search,
+int sv_find_archived_cause(struct http_request *r, const struct esdb_query *q, esdb_cursor **cursor,
                            struct esdb_event *out, struct esdb_error *err);
 
 /* On a worker: adds the metadata that the parameter caused-by stands for. False: the answer is a problem. */

@@ -7,10 +7,12 @@
  * that is the answer if nothing is left of the range. A limit would count anew and until-end would find a later end, so
  * its ids say what is left of both. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "libcore/ops/reader_checks.h"
 #include "libcore/query/hidden.h"
 #include "libcore/query/interest.h"
+#include "serve/auth/sources.h"
 #include "serve/http/bookmarks.h"
 #include "serve/http/server.h"
 #include "serve/rest/consistency.h"
@@ -306,18 +308,35 @@ static void begin_search(struct http_request *r, uint64_t end) {
         search_back(r);
 }
 
-/* False: the answer is a problem. */
+/* A follower lists events. Without a start that the client has named, it asks about what is left. False: the answer is a problem. */
 static bool check_start(struct http_request *r) {
     const struct follower *f = r->state;
-    const struct es_follower_start start = {.last = f->lines,
-                                            .epoch_us = f->from.epoch_us,
-                                            .position = f->from.position,
-                                            .is_named = f->from.is_position || f->from.epoch_us > 0 ||
-                                                        sv_parameter(r, "since") || sv_parameter(r, "versions"),
-                                            .is_bounded = f->until_end,
-                                            .wants_only_log = sv_parameter(r, "no-archive")};
+    struct esdb_query range = f->query.q;
+    struct es_question question = es_question_of(&range, ES_LISTS, NULL, NULL, sv_parameter(r, "versions"));
 
-    return sv_ok(r, es_check_follower_start(r->db, &f->query.q, start, sv_error())) && r->audience.failed == 0;
+    range.since_us = MAX(range.since_us, f->from.epoch_us);
+    if (f->lines != UINT64_MAX) {
+        range.flags |= ESDB_REVERSE;
+        range.limit = f->lines;
+    } else if (f->from.epoch_us == 0) {
+        range.from_position = MAX(range.from_position, f->from.position);
+    }
+    if (range.since_us > 0 || (f->from.is_position && f->from.position > 0))
+        question.start = ES_STARTS_LATER;
+    else if (f->from.is_position)
+        question.start = ES_STARTS_AT_ZERO;
+    return es_check_missing_events(r->db, &range, question, NULL, false) == 0;
+}
+
+/* A client that may not read what archives would add can still follow as long as it needs none. False: the answer is a problem. */
+static bool include_archives(struct http_request *r, struct esdb_query *q) {
+    if (sv_parameter(r, "no-archive"))
+        return true;
+    if (sv_may_read_archives(r))
+        q->flags |= ESDB_WITH_ARCHIVES;
+    else if (es_read_needs_archives(r->db, q))
+        return sv_problem(r, 403, ES_EXIT_DENIED, "%s", ES_ARCHIVES_DENIED);
+    return true;
 }
 
 static void find_start(struct http_request *r) {
@@ -344,6 +363,8 @@ static void find_start(struct http_request *r) {
         return;
     if (q->from_position < f->query.start)
         q->from_position = f->query.start;
+    if (!include_archives(r, q))
+        return;
     if (!f->resumes && f->lines != UINT64_MAX && end > 0)
         begin_search(r, end);
     else

@@ -87,6 +87,8 @@ bool sv_release_if_healed(const struct http_request *r) {
 /* Leases live in the memory of the holder, so a request cannot be served by any other server. */
 static bool open_answers(struct http_request *r, struct held *h) {
     struct esdb_error err = {0};
+    sv_use_archives(h->db);
+
     int rc = es_answers_open(h->db, h->name, &h->answers, &err);
 
     if (rc == ESDB_EUNAVAILABLE)

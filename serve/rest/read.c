@@ -167,16 +167,17 @@ static struct es_written_range written_range(const struct http_request *r) {
                                      .may_read_all = sv_may_all(r, ESDB_STREAM_READ)};
 }
 
-static bool needs_archives(const struct http_request *r, const struct esdb_query *q, struct es_read_purpose *purpose) {
-    return !sv_parameter(r, "no-archive") && es_read_needs_archives(r->db, q, purpose);
+static enum es_archive_need find_archive_need(const struct http_request *r, const struct esdb_query *q) {
+    return sv_parameter(r, "no-archive") ? ES_NEEDS_ONLY_LOG : es_find_archive_need(r->db, q);
 }
 
-/* What is left of a log is a fair answer, unless the client has said where it begins, or decides on the result. */
-static bool lacks_events(const struct http_request *r, const struct esdb_query *q, struct es_read_purpose purpose) {
-    const bool needs_all =
-        sv_parameter(r, "since") || sv_parameter(r, "from") || sv_parameter(r, "versions") || purpose.decides;
+/* Counts and statistics are left to the tool. */
+static bool lacks_events(const struct http_request *r, const struct esdb_query *q, enum es_archive_need need) {
+    const struct es_question question =
+        es_question_of(q, sv_parameter(r, "seen") ? ES_DECIDES : ES_LISTS, sv_parameter(r, "since"),
+                       sv_parameter(r, "from"), sv_parameter(r, "versions"));
 
-    return needs_all && es_check_missing_events(r->db, q, purpose, NULL) != 0;
+    return es_check_missing_events(r->db, q, question, NULL, need == ES_LACKS_NOTHING) != 0;
 }
 
 /* Unpacking archives takes too much time and memory for the server's own process. */
@@ -194,23 +195,25 @@ static bool is_still_in_log(struct http_request *r, const struct esdb_query *q, 
 
     if (!sv_find_end(r, &end, NULL, NULL))
         return false;
-    return end == earlier_end || !needs_archives(r, q, &(struct es_read_purpose){0}) ||
+    return end == earlier_end || find_archive_need(r, q) != ES_NEEDS_ARCHIVES ||
            sv_unavailable(r, "events were just archived; try again");
 }
 
 static void open_cursor(struct http_request *r) {
     struct reading *g = r->state;
     const struct esdb_query *q = &g->query.q;
-    struct es_read_purpose purpose = {.decides = sv_parameter(r, "seen")};
     uint64_t end;
 
     if (!sv_catch_up(r, open_cursor) || !sv_join_link(r, &g->query) || !sv_find_end(r, &end, NULL, NULL))
         return;
-    if (needs_archives(r, q, &purpose)) {
+
+    const enum es_archive_need need = find_archive_need(r, q);
+
+    if (need == ES_NEEDS_ARCHIVES) {
         leave_to_tool(r);
         return;
     }
-    if (lacks_events(r, q, purpose) || !sv_put_seen(r, q) || (r->names[0] && !describe(r, g)))
+    if (lacks_events(r, q, need) || !sv_put_seen(r, q) || (r->names[0] && !describe(r, g)))
         return;
     sv_warn_of_unix_times(r);
     if (es_check_append_time(r->db, q, written_range(r)) != 0)

@@ -113,8 +113,7 @@ static void read_past(struct http_request *r, uint64_t end) {
 static bool may_read_archives(const struct http_request *r, const struct esdb_stream_info *info) {
     const struct esdb_query q = es_stream_query(&info->stream_id, 0);
 
-    return info->first_version > 0 && !sv_parameter(r, "no-archive") &&
-           es_read_needs_archives(r->db, &q, &(struct es_read_purpose){0});
+    return info->first_version > 0 && !sv_parameter(r, "no-archive") && es_read_needs_archives(r->db, &q);
 }
 
 /* What a missing or damaged stream means is left to the tool. */

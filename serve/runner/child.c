@@ -70,6 +70,8 @@ static bool may_read_snapshots(struct http_request *r, const char *stream) {
 
 /* Only the tool decides whether it does, so the check and the read cannot disagree. */
 static bool can_open_archives(const struct http_request *r, const struct http_child *c) {
+    if (fmt_text_is(c->tool, "esdb-tail")) /* a subscription has recorded whether it reads them */
+        return true;
     return (fmt_text_is(c->tool, "esdb-read") || fmt_text_is(c->tool, "esdb-fold")) && !sv_parameter(r, "no-archive");
 }
 

@@ -1,5 +1,6 @@
 /* batches.c: what esdb-append needs of a store at an address. See cmd/append/append_remote.c. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "format/system_streams.h"
 #include "format/text/json_path.h"
@@ -106,8 +107,19 @@ static bool check_node(struct http_request *r) {
     return sv_check_node(r);
 }
 
-static bool check_archives(struct http_request *r) {
-    return !sv_parameter(r, "refuse-archived") || sv_ok(r, es_refuse_archived_ids(r->db, r->batch, sv_error()));
+/* Returns whether the archives have settled the batch, which is answered then. */
+static bool answer_from_archives(struct http_request *r, unsigned flags) {
+    struct http_appended result = {0};
+
+    if (sv_parameter(r, "refuse-archived"))
+        result.rc = es_archived_ids_find_once(r->db, r->batch, flags, &result.receipt, &result.err);
+    if (result.rc == 0)
+        return false;
+    result.rc = MIN(result.rc, 0);
+    r->appended = &result;
+    answer(r);
+    r->appended = nullptr;
+    return true;
 }
 
 static void decode(struct http_request *r) {
@@ -118,11 +130,15 @@ static void decode(struct http_request *r) {
     if (rc == 0)
         rc = es_append_decode(r->body.at, r->body.len, &request, r->batch, err);
     es_buffer_release(&r->body);
-    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_node(r) && check_history(r) && check_archives(r))
+
+    const unsigned of_ids = (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
+                            (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0);
+
+    if (sv_ok(r, rc) && allow_batch(r, r->batch) && check_node(r) && check_history(r) &&
+        !answer_from_archives(r, of_ids))
         sv_append(r, r->batch,
-                  (request.flags & (ESDB_IDEMPOTENT | ESDB_IDEMPOTENT_ANYWHERE)) |
-                      (sv_parameter(r, "by-source") ? ESDB_BY_SOURCE : 0) |
-                      (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0) | (sv_parameter(r, "abandon") ? HTTP_ABANDON : 0),
+                  of_ids | (sv_parameter(r, "check") ? HTTP_CHECK_ALL : 0) |
+                      (sv_parameter(r, "abandon") ? HTTP_ABANDON : 0),
                   request.timeout_ms < HTTP_WAIT_MAX_MS ? (int)request.timeout_ms : HTTP_WAIT_MAX_MS, answer);
 }
 
@@ -134,7 +150,6 @@ static void find(struct http_request *r) {
     struct esdb_text id = fmt_text(sv_parameter(r, "id")), key = fmt_text(sv_parameter(r, "key")), value;
     bool is_own = strcmp(key.at, ES_SOURCE_KEY) == 0;
     struct esdb_error err = {0};
-    struct es_archived_search archived = {0};
     esdb_cursor *cursor = NULL;
     struct esdb_event e;
     struct esdb_query q;
@@ -152,7 +167,7 @@ static void find(struct http_request *r) {
                                                                     fmt_text_is(e.stream_id, FMT_REMOVED_IDS_STREAM))))
             break;
     if (rc == ESDB_END && !is_own)
-        rc = sv_find_archived_cause(r, &q, &archived, &e, &err);
+        rc = sv_find_archived_cause(r, &q, &cursor, &e, &err);
     if (rc < 0) {
         sv_fail(r, rc, &err);
     } else if (rc == 0 && e.metadata.at && fmt_json_member(e.metadata, key, &value)) {
@@ -162,7 +177,6 @@ static void find(struct http_request *r) {
     } else {
         es_buffer_add_string(&r->out, rc == 0 ? "{}" : "null");
     }
-    es_archived_search_release(&archived);
     esdb_cursor_close(cursor);
 }
 
@@ -170,7 +184,7 @@ static const struct es_option appending[] = {
     {0, "address", "TEXT", "stands for the store in messages", .flags = ES_REST | ES_REQUIRED},
     {0, "check", NULL, "check events against their schemas, even if these are not enforced", .flags = ES_REST},
     {0, "by-source", NULL, "identify CloudEvents by id and source", .flags = ES_REST},
-    {0, "refuse-archived", NULL, "409 if one of the streams has archived events", .flags = ES_REST},
+    {0, "refuse-archived", NULL, "do not append events again whose ids are archived", .flags = ES_REST},
     {0, "at-once", NULL, "503 if this node lacks its daemon or its leader", .flags = ES_REST},
     {0, "abandon", NULL, "if it loses them later, report an unknown outcome without waiting", .flags = ES_REST},
     {0, "bookmark", "BOOKMARK",

@@ -97,9 +97,12 @@ assert_cursors_resume() {
     assert_equal "$status $output $stderr" '0 23 '
     resume kept in-hole
     assert_equal "$status $output $stderr" "0 $(seq 12 23) "
-    resume wheat overtaken
+    cp mill-marks/overtaken copy
+    run_split esdb-tail wheat --cursor-file copy --until-end --jq .data.n --no-archive
     assert_equal "$status $output" '9 22'
     [[ $stderr == *'retention removed'* ]]
+    resume wheat overtaken
+    assert_equal "$status $output $stderr" "0 $(seq 12 22) "
     resume wheat overtaken
     assert_equal "$status $output $stderr" '0  '
 }

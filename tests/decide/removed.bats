@@ -69,13 +69,14 @@ refuses() {
 
 at_terminal() { script -qec "$1" /dev/null </dev/null; }
 
-@test "statistics of what is left are silent, at a terminal and with --strict too" {
+@test "statistics of what is left are silent, at a terminal too, but fail with --strict" {
     expire
     start_server
     local store answer
     for store in "$ESDB_STORE" "$URL"; do
         for answer in --count --sum=.data.n --count-by=type; do
-            assert_empty_stderr esdb-read -S "$store" course-a $answer --strict
+            assert_empty_stderr esdb-read -S "$store" course-a $answer
+            run -9 esdb-read -S "$store" course-a $answer --strict
             run -0 at_terminal "esdb-read -S $store course-a $answer"
             refute_output --partial retention
         done
@@ -132,7 +133,7 @@ book() {
 
 @test "fail-if finds the removals of its streams, whether few or many of them were deleted" {
     expire
-    events 2 cut | esdb-append -q
+    for _ in 1 2; do esdb-append -q -t Enrolled --tag x --no-data cut; done
     esdb-stream truncate --before 1 cut
     start_server
     for n in 1 2 3; do

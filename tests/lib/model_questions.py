@@ -44,9 +44,13 @@ class Read:
         out += [f"-n{self.limit}"] if self.limit is not None else []
         out += ["-r"] if self.reverse else []
         out += [] if self.with_archive else ["--no-archive"]
-        out.append(TAKES_WHAT_IS_LEFT)
+        out += [] if self.asks_for_whole_past() else [TAKES_WHAT_IS_LEFT]
         out += [self.answer] if self.answer else []
         return Command((*out, *self.selection.operands()))
+
+    def asks_for_whole_past(self) -> bool:
+        s = self.selection
+        return s.as_of is not None and all(bound is None for bound in (self.first, self.last, self.versions, self.limit, s.since, s.until))
 
     def in_range(self, e: Event) -> bool:
         low, high = self.versions or (None, None)
@@ -62,6 +66,8 @@ class Read:
         status = 4 if nothing or (s.missing(model) and self.answer != "--any") else 0
         low, high = self.versions or (None, None)
         statuses = s.statuses(model, status, self.with_archive, low or 0, FOREVER if high is None else high)
+        if statuses != {status} and not self.asks_for_whole_past():  # the loss is accepted, but can hide whether a stream existed
+            statuses = frozenset([status, 0])
         if self.limit == 0:  # nothing can be missing, but removed events can hide whether a stream existed
             unknown = s.statuses(model, status) != {status} and self.answer != "--exit-status"
             statuses = frozenset([status, 0] if unknown else [status])

@@ -92,7 +92,7 @@ def chain(start):
         older = [x["position"] for x in events if x["event_id"] == e["cause"] and x["position"] < e["position"]]
         newer = [x["position"] for x in events if x["event_id"] == e["cause"] and x["position"] >= e["position"]]
         if not older and not newer:
-            return 9, path[::-1]
+            return 0, path[::-1]
         at = older[-1] if older else newer[0]
         if at in path:
             return 9, path[::-1]
@@ -142,7 +142,7 @@ def check(args, status, positions=None):
 
 
 def check_graph(ident, by, g):
-    status = 9 if g.missing else 0
+    status = 0  # nothing was removed, so a missing cause was no event
     args = [ident, "--by", by]
     out = json.loads(check(["graph", *args], status))
     stats = json.loads(check(["stats", "--json", *args], status))
@@ -173,18 +173,17 @@ def check_graph(ident, by, g):
 for ident in rng.sample(sorted(all_ids), min(len(all_ids), 12)):
     own = set(with_ids({ident}))
     up = ancestors(ident)
-    gone = 9 if up - all_ids else 0
     check(["effects", ident], 0, [e["position"] for e in events if e["cause"] == ident and e["event_id"] != ident])
     below = [p for p in sorted(descendants({ident})) if events[p]["event_id"] != ident]
     check(["effects", "--all", ident], 0, below)
     check(["effects", "--all", "-r", ident], 0, below[::-1])
-    check(["ancestors", ident], gone, [p for p in with_ids(up) if p not in own])
+    check(["ancestors", ident], 0, [p for p in with_ids(up) if p not in own])
     status, path = chain(ident)
     check(["chain", ident], status, path)
     check_graph(ident, "event", Graph(set(with_ids(up)) | descendants(up & all_ids), None))
     for other in rng.sample(sorted(all_ids), min(len(all_ids), 5)):
         got, out, _ = run("esdb-trace", "path", other, ident)
-        assert got == (0 if other in up else gone or 4), (seed, other, ident, got)
+        assert got == (0 if other in up else 4), (seed, other, ident, got)
         steps = list(dict.fromkeys(json.loads(line)["event_id"] for line in out.splitlines()))
         if got == 0:
             assert steps[0] == other and steps[-1] == ident, (seed, other, ident, steps)

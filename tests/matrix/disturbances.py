@@ -178,7 +178,8 @@ class ExpireArchives(Scavenge):
 
     def scavenge(self):
         super().scavenge()
-        if not self.world.run('esdb-archive', 'delete', '--no-require-snapshot', '--before', 'tomorrow', '--', self.world.victim).stdout:
+        if not self.world.run('esdb-archive', 'delete', '--no-require-snapshot', '--ignore-subscriptions', '--before', 'tomorrow', '--',
+                              self.world.victim).stdout:
             raise Broken('no archive has expired')
 
 

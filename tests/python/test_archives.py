@@ -100,10 +100,11 @@ def test_a_bookmark_leads_past_archived_events_that_are_not_selected(store):
     assert numbers(store.read(after=after, limit=1)) == [8]
 
 
-def test_a_reader_of_the_log_reports_the_archived_events_after_a_bookmark(store):
+def test_a_bookmark_among_archived_events_reports_none_as_removed(store):
     reader = store.read()
     next(reader)
-    raises(Incomplete, lambda: list(store.read(after=reader.bookmark, archive=False)))
+    assert numbers(store.read(after=reader.bookmark)) == numbers(store.read())[1:]
+    assert numbers(store.read(after=reader.bookmark, archive=False)) == numbers(store.read(archive=False))
 
 
 def test_a_follower_begins_in_the_archives(store):
@@ -123,13 +124,13 @@ def test_a_follower_gives_no_event_while_an_earlier_archive_is_away(store, tmp_p
     assert next(store.follow(Query(from_position=5), timeout=60)).data == 5
 
 
-def test_an_idempotent_append_of_several_events_does_not_double_archived_ones(store, tmp_path):
+def test_an_idempotent_append_does_not_double_archived_ones(store, tmp_path):
     def append(stream, *ns, **options):
         return store.append(stream, *[NewEvent('T', n, event_id=f'e{n}') for n in ns], idempotent=True, **options)
 
     tool(store, 'esdb-scavenge', '--erase', 'e7', f'--archive={tmp_path}/cold')  # it compacts the log
-    raises(Incomplete, append, 'a', 0, 2)
-    raises(Incomplete, append, 'a', 4, 8)
+    assert append('a', 0, 2).existed and append('a', 4).existed
+    raises(libesdb.Conflict, append, 'a', 4, 8)
     assert [append('a', 1, 8).existed for _ in range(2)] == [False, True]
     assert numbers(store.read('a')) == [0, 2, 4, 6, 1, 8]
     shutil.move(tmp_path / 'cold', tmp_path / 'away')

@@ -29,7 +29,7 @@ def test_a_filtered_fold_is_refused_for_removed_events(esdb_store, caplog):
     assert esdb_store.fold(Query('s', types='T')).value == {'n': 3}
     assert caplog.text == ''
     subprocess.run(['esdb-scavenge', '-S', esdb_store.path, '-q', '--no-require-snapshot', '--before-version', '1', 's'], check=True)
-    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('retention has removed events.*snapshot=False')
+    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('retention has removed events.*removed-events')
     assert esdb_store.fold(Query('s', types='T'), snapshot=False).value == {'n': 2}
     assert caplog.text == ''
 
@@ -55,7 +55,7 @@ def test_seen_refuses_destroyed_events_that_no_snapshot_covers(esdb_store, caplo
 def test_a_filtered_fold_is_refused_for_truncated_events(esdb_store, caplog):
     esdb_store.append('s', *(NewEvent('T', {'n': {'$sum': n}}) for n in (1, 2)))
     subprocess.run(['esdb-stream', 'truncate', '-S', esdb_store.path, '--before', '1', 's'], check=True)
-    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('before version 1 were truncated.*snapshot=False')
+    assert raises(Incomplete, esdb_store.fold, Query('s', types='T')).match('before version 1 were truncated.*removed-events')
     assert esdb_store.fold(Query('s', types='T'), snapshot=False).value == {'n': 2}
     assert caplog.text == ''
 

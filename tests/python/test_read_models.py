@@ -119,7 +119,7 @@ def test_a_rebuild_includes_the_archives_and_can_be_interrupted(store, most):
     rest, bookmark = run(store, bookmark)
     assert first + rest == [*ALL, 'order-0$event-erased', 'order-4']
     assert run(store, bookmark)[0] == []
-    assert run(store, None)[0] == [*ALL[1:], 'order-4']
+    assert run(store, None)[0] == [*ALL[1:], 'order-0$event-erased', 'order-4']
 
 
 def test_a_rebuild_searches_the_directories_of_archive_policies_too(store, tmp_path):
@@ -179,7 +179,9 @@ def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
         store.subscribe('model', ORDERS, after=None)
     assert checkpoint(store) >= 4
     with Store(store.path, no_warn='removed-events') as lenient:
-        assert run(lenient, None)[0] == ['order-0', 'order-2', 'order-3']
+        if loss in ('elsewhere', 'missing'):
+            raises(libesdb.Incomplete, run, lenient, None)
+        assert run(lenient, None, archive=loss not in ('elsewhere', 'missing'))[0] == ['order-0', 'order-2', 'order-3']
     if loss == 'elsewhere':
         assert run(store, None, archive=tmp_path)[0] == ALL
 
@@ -187,8 +189,15 @@ def test_a_rebuild_that_would_lack_events_does_not_begin(store, tmp_path, loss):
 def test_an_old_bookmark_reports_removed_events(store):
     _, bookmark = run(store, None, most=1)
     remove(store, 'order-2')
+    assert run(store, bookmark)[0] == ALL[1:]
+    remove(store, 'order-3', how='')
     with raises(libesdb.Incomplete):
         run(store, bookmark)
+
+
+def test_a_rebuild_that_version_2_0_began_in_the_archives_goes_on(store):
+    remove(store, 'order-0 order-2')
+    assert run(store, f'1+{run(store, None)[1]}')[0] == ALL[1:]
 
 
 def test_another_query_needs_a_rebuild_or_change(store):

@@ -80,7 +80,8 @@ destroy() {
 
 @test "destroyed events fail a start or a decision that reaches them, and no other question" {
     destroy
-    answers 2 esdb-read log --count --strict
+    answers 2 esdb-read log --count
+    run -9 esdb-read log --count --strict
     answers 2 esdb-read log --until now --count
     answers 2 esdb-read log --versions 3.. --count
     answers 5 esdb-read log --since -1d -r -n 1 -o data
@@ -88,7 +89,8 @@ destroy() {
     answers 10 esdb-read account --since -1d --count
     refuses esdb-read log --since -1d --count
     assert_regex "$stderr" 'log: retention has removed events.*\[removed-events\]'
-    refuses esdb-read log --from 0
+    refuses esdb-read log --from 1
+    answers 2 esdb-read log --from 0 --count
     refuses esdb-read log --versions 2..
     refuses esdb-read log --since -1d --no-archive
     refuses esdb-read log --seen seen
@@ -98,13 +100,12 @@ destroy() {
 
 @test "a follower does not pass over archived or destroyed events" {
     destroy
-    refuses esdb-tail account --until-end --from start
-    assert_regex "$stderr" --no-archive
-    refuses esdb-tail account --until-end
+    answers "$(seq 10)" esdb-tail account --until-end --from start --jq .data.n
+    answers "$(seq 10)" esdb-tail account --until-end --jq .data.n
     refuses esdb-tail log --until-end --since -1d
     answers "$(seq 8 10)" esdb-tail account --until-end --from start --no-archive --jq .data.n
     answers "$(seq 8 10)" esdb-tail account --until-end -n 3 --jq .data.n
-    answers "$(seq 8 10)" esdb-tail account --limit 3 --jq .data.n
+    answers "$(seq 3)" esdb-tail account --limit 3 --jq .data.n
     answers "$(seq 4 5)" esdb-tail log --until-end --from start -o data
 }
 
@@ -127,7 +128,8 @@ destroy() {
     expect 409 GET '/streams/log?since=-1d'
     expect 409 GET '/streams/log?seen'
     expect 200 GET '/streams/log?since=-1d&no-warn=removed-events'
-    expect 409 GET '/streams/account?follow&until-end&from=start'
+    expect 200 GET '/streams/account?follow&until-end&from=start'
+    assert_equal "$(jq -s length body)" 10
     expect 200 GET '/streams/account?follow&until-end&from=start&no-archive'
     expect 409 GET /ds/account
     expect 200 GET '/ds/account?no-archive'

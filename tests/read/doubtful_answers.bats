@@ -48,7 +48,7 @@ TRUNCATED='account: events before version 2 were truncated'
 refuses() {
     run_split "${@:2}"
     assert_equal "$status: $output" '9: '
-    assert_regex "$stderr" "$1.*--no-snapshot"
+    assert_regex "$stderr" "$1.*(--no-warn removed-events|--no-snapshot)"
 }
 
 @test "a sum is refused if its range reaches truncated events" {

@@ -126,7 +126,7 @@ in_sql() {
     needs_built esdb.so
     for mode in "${MODES[@]}"; do
         run "$REPO/tests/sql/with-extension" sqlite3 -batch -init /dev/null :memory: '.load esdb' \
-            "SELECT count(data) FROM esdb_events('$ESDB_STORE', '', '', '${1:-} ${options[$mode]}') WHERE stream_id = 's'"
+            "SELECT count(data) FROM esdb_events('$ESDB_STORE', '', '', '${1:-} ${options[$mode]}') WHERE stream_id = 's' ${WHERE:-}"
         judge "$mode" "$status" "$output"
     done
 }
@@ -143,6 +143,7 @@ LONG_STATE='reduce=.%2B[$event]'
 }
 
 @test "removed-events: a range begins before what retention has left" {
+    esdb-append -q -t T --tag other --no-data s
     given 1 2 3 4
     esdb-scavenge -q --keep 2 --no-require-snapshot '*'
     KIND=failure
@@ -154,7 +155,7 @@ LONG_STATE='reduce=.%2B[$event]'
     fetch accepted '/streams/new?fail-if=[{"tags":["booked"]}]' --json '{"event_type":"T"}'
     assert_output 200
     in_python 'store.append("new", NewEvent("T"), fail_if=Query("s", tags=["booked"]))'
-    KIND=note in_sql
+    WHERE='AND version > 0' in_sql
 }
 
 @test "lost-events: a salvage has left a gap" {

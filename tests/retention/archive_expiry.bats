@@ -118,7 +118,7 @@ files() {
     nights {1..10}
     esdb-archive delete -q --before @2500 a
     run -9 esdb-fold a --with-archive --sum .data --strict
-    assert_output --regexp 'deleted with their archives.*--no-snapshot'
+    assert_output --regexp 'deleted with their archives.*--no-warn removed-events'
     run -9 esdb-fold --all --sum .data --name total
     assert_output --partial 'deleted with their archives'
     run -0 esdb-fold a --with-archive --sum .data --strict --since @2500
@@ -135,7 +135,8 @@ files() {
     for answer in --count --sum=.data --count-by=type; do
         run -9 esdb-read a $answer --since @1
         assert_output --regexp 'a: .*deleted with their archives.*later range.*\[removed-events\]'
-        assert_empty_stderr esdb-read a $answer --strict
+        assert_empty_stderr esdb-read a $answer
+        run -9 esdb-read a $answer --strict
         run -0 esdb-read a $answer --strict --since @2500
         run -0 esdb-read b $answer --strict --since @1
     done

@@ -6,7 +6,8 @@ states. After each step it is asked some questions, and these rules must hold:
 
 - An answer equals the twin's, or the question fails with status 9. Only a read without a start may leave out destroyed events.
 - With all archives at hand, a question may fail only if it has a start or computes a state, and its streams have lost events.
-  SQL reads no archives, so it may also fail if there are some.
+- Subscriptions, cursor files, links and a follower that is stopped now and then get every event that still exists, in order. Only a
+  run after a kill may repeat events, and a link never does.
 - No output has an erased or deleted event, not even that of a failure."""
 
 import argparse
@@ -23,9 +24,11 @@ import random
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -39,12 +42,23 @@ from seed_workers import workers  # noqa: E402
 STREAMS = 'order-1', 'order-2', 'log-web'
 TYPES = 'Placed', 'Paid'
 NOT_FOUND, INCOMPLETE = 4, 9
-INTERFACES = {'read': ('tool', 'address', 'http', 'python', 'sql'), 'count': ('tool', 'address', 'http', 'sql'),
+INTERFACES = {'read': ('tool', 'address', 'http', 'python', 'sql', 'tail'), 'count': ('tool', 'address', 'http', 'sql'),
               'fold': ('tool', 'address', 'http', 'python', 'snapshot', 'projection')}
+CONSUMERS = 'subscription', 'subscription by address', 'cursor file', 'link'
 
 
 class Fault(Exception):
     pass
+
+
+@dataclass
+class Consumer:
+    kind: str  # one of CONSUMERS
+    name: str
+    pattern: str
+    type: str = None
+    got: set = field(default_factory=set)
+    may_repeat: bool = False
 
 
 @dataclass
@@ -57,7 +71,8 @@ class Model:
     destroyed: set = field(default_factory=set)
     lossy: set = field(default_factory=set)  # streams that have lost events since their last deletion
     closed: set = field(default_factory=set)
-    has_archived: bool = False
+    types: dict = field(default_factory=dict)
+    consumers: list = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -91,7 +106,7 @@ class World:
         self.saved = None  # the model at the time of the backup
         self.serial = 0
         self.cold = 'cold-0'  # the directory for archives outside the store
-        self.server = self.url = None
+        self.server = self.url = self.follower = None
         self.history = []
         self.answered = collections.Counter()
 
@@ -140,6 +155,13 @@ class World:
 
     def ask_address(self, question):
         return self.ask_tool(question, address=self.url)
+
+    def ask_tail(self, question):
+        begin = f'--lines={question.limit}' if question.limit else '--from=start'
+        result = self.call('esdb-tail', question.pattern, '--once', begin, '--fields=event_id', *[f'--type={question.type}'] * bool(question.type),
+                           statuses=None)
+        answer = answer_in(question, result.returncode, result.stdout, result.stderr)
+        return answer._replace(value=answer.value[::-1]) if answer.value and question.reverse else answer
 
     def ask_snapshot(self, question):
         self.history.append(f'esdb-fold --save-snapshot {question.pattern}')
@@ -203,6 +225,9 @@ class World:
         if interface in ('snapshot', 'projection'):
             return Question(kind, pattern)
         question = Question(kind, pattern, type=chance.choice((None, None, *TYPES)))
+        if interface == 'tail':
+            limit = chance.choice((None, 1, 3))
+            return replace(question, limit=limit, reverse=bool(limit))
         if interface != 'sql' and chance.random() < 0.4:
             name = 'since' if kind == 'fold' else chance.choice(('since', 'from', 'versions'))
             at = chance.randint(1, 5) if name == 'versions' else chance.choice(sum(self.model.events.values(), []))
@@ -221,9 +246,7 @@ class World:
         left = [event for event in whole.value if event not in self.model.destroyed][:question.limit]
         return whole._replace(value=left if question.kind == 'read' else len(left))
 
-    def may_fail(self, question, interface):
-        if interface == 'sql':
-            return self.model.has_archived
+    def may_fail(self, question):
         return (question.kind == 'fold' or question.start) and fnmatch.filter(self.model.lossy, question.pattern)
 
     def ask(self, count, kinds=tuple(INTERFACES), are_archives_at_hand=True):
@@ -235,13 +258,115 @@ class World:
             if back := self.model.forbidden & set(ids_in(got.text)):
                 raise Fault(f'{what} shows the erased or deleted {sorted(back)}: {got.text}')
             if got.status == INCOMPLETE:
-                if are_archives_at_hand and not self.may_fail(question, interface):
+                if are_archives_at_hand and not self.may_fail(question):
                     raise Fault(f'{what} is refused without a reason: {got.text}')
             elif expected.status == NOT_FOUND and (got.status == NOT_FOUND or got.status == 0 and not got.value):
                 pass  # some interfaces take a stream that does not exist for an empty one
             elif got[:2] != expected[:2]:
                 raise Fault(f'{what} gives {got}, and the twin {expected[:2]}')
             self.answered[interface] += got.status == 0
+
+    # ---- consumers ----
+
+    def selected_by(self, consumer):
+        gone = self.model.forbidden | self.model.destroyed
+        return {event for stream in fnmatch.filter(STREAMS, consumer.pattern) for event in self.model.events[stream]
+                if event not in gone and consumer.type in (None, self.model.types[event])}
+
+    def check_delivery(self, consumer, events, is_complete):
+        """Even a run that has failed must not pass an event."""
+        serials = [int(event[2:]) for event in events]
+        if serials != sorted(set(serials)):
+            raise Fault(f'{consumer} gets events twice or out of order: {events}')
+        if (again := consumer.got & set(events)) and not consumer.may_repeat:
+            raise Fault(f'{consumer} gets {sorted(again)} again')
+        consumer.got |= set(events)
+        missed = [event for event in self.selected_by(consumer) - consumer.got if is_complete or int(event[2:]) < max(serials, default=0)]
+        if missed:
+            raise Fault(f'{consumer} has missed {sorted(missed)}, and gets {events}')
+        self.answered[consumer.kind] += is_complete
+
+    def add_consumer(self):
+        consumer = Consumer(self.random.choice(CONSUMERS), f'c{len(self.history)}', self.random.choice((*STREAMS, 'order-*', '*')),
+                            self.random.choice((None, None, *TYPES)))
+        if consumer.pattern in self.model.closed:
+            return
+        if consumer.kind == 'link':
+            self.call('esdb-link', 'create', consumer.name, *self.selection_of(consumer), '--jq=.', statuses=(0, INCOMPLETE))
+        self.model.consumers.append(consumer)
+
+    def selection_of(self, consumer):
+        return [consumer.pattern, *[f'--type={consumer.type}'] * bool(consumer.type)]
+
+    def command_of(self, consumer):
+        if consumer.kind == 'link':
+            return ['esdb-link', 'run', '--once', consumer.name]
+        place = ['--cursor-file', consumer.name, '--from=start'] if consumer.kind == 'cursor file' else ['--name', consumer.name]
+        return ['esdb-tail', *self.selection_of(consumer), '--once', '--fields=event_id', *place]
+
+    def run_consumer(self, consumer, are_archives_at_hand=True):
+        store = self.url if consumer.kind == 'subscription by address' else 'store'
+        result = self.call(*self.command_of(consumer), store=store, statuses=(0, NOT_FOUND, INCOMPLETE))
+        if result.returncode == NOT_FOUND and not self.selected_by(consumer):  # its stream was deleted
+            return
+        may_fail = not are_archives_at_hand or self.model.destroyed or self.model.closed
+        if result.returncode != 0 and not may_fail:
+            raise Fault(f'{consumer} is refused without a reason: {result.stderr}')
+        events = ids_in(result.stdout)
+        if consumer.kind == 'link':
+            copies = self.call('esdb-read', '--link', consumer.name, '--fields=data', statuses=(0, NOT_FOUND))
+            events, consumer.got = ids_in(copies.stdout), set()
+        elif back := self.model.forbidden & set(events):
+            raise Fault(f'{consumer} gets the erased or deleted {sorted(back)}')
+        self.check_delivery(consumer, events, is_complete=are_archives_at_hand or result.returncode == 0)
+        consumer.may_repeat &= result.returncode != 0
+
+    def consume(self, are_archives_at_hand=True):
+        if not self.model.consumers or self.random.random() < 0.4:
+            self.add_consumer()
+        for consumer in self.random.sample(self.model.consumers, min(2, len(self.model.consumers))):
+            self.run_consumer(consumer, are_archives_at_hand)
+
+    def kill_consumer(self):
+        self.add_consumer()
+        if not (consumer := self.random.choice([c for c in self.model.consumers[-2:] if c.kind != 'subscription by address'] or [None])):
+            return
+        tool, *args = self.command_of(consumer)
+        self.history.append(f'{shlex.join([tool, *args])}  # killed')
+        process = subprocess.Popen([f'{self.tools}/{tool}', '-S', 'store', *args], cwd=self.work, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                   stderr=subprocess.DEVNULL, text=True)
+        # sleep: it chooses the moment of the kill.
+        time.sleep(self.random.uniform(0.002, 0.03))
+        process.kill()
+        self.check_delivery(consumer, ids_in(process.communicate()[0].rpartition('\n')[0]), is_complete=False)
+        consumer.may_repeat = consumer.kind != 'link'
+        self.run_consumer(consumer)
+
+    def start_follower(self):
+        with open(self.work / 'followed', 'w') as output:
+            self.follower = subprocess.Popen([f'{self.tools}/esdb-tail', '-S', 'store', '--all', '--from=start', '--fields=event_id'], cwd=self.work,
+                                             stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.DEVNULL)
+
+    def pause_follower(self):
+        self.history.append('kill -STOP $follower')
+        self.follower.send_signal(signal.SIGSTOP)
+
+    def await_follower(self):
+        self.history.append('kill -CONT $follower')
+        self.follower.send_signal(signal.SIGCONT)
+        self.append()
+        deadline = time.monotonic() + 120
+        while f'Zq{self.serial - 1}' not in (events := ids_in((self.work / 'followed').read_text())):
+            if self.follower.poll() is not None or time.monotonic() > deadline:
+                raise Fault(f'the follower has ended with status {self.follower.poll()}, after {events}')
+            # sleep: between two looks.
+            time.sleep(0.005)
+        self.check_delivery(Consumer('follower', '', '*'), events, is_complete=True)
+
+    def stop_follower(self):
+        if self.follower:
+            self.follower.kill()
+            self.follower.wait()
 
     # ---- steps ----
 
@@ -258,6 +383,7 @@ class World:
         ids = [f'Zq{self.serial + i}' for i in range(self.random.randint(1, 4))]
         self.serial += len(ids)
         lines = [json.dumps({'event_id': id, 'event_type': self.random.choice(TYPES), 'data': {id: {'$sum': 1}}}) for id in ids]
+        self.model.types |= {event['event_id']: event['event_type'] for event in map(json.loads, lines)}
         for store in 'twin', 'store':
             self.call('esdb-append', '--batch=1', stream, store=store, stdin='\n'.join(lines))
             newest = self.call('esdb-read', '--reverse', f'--limit={len(ids)}', stream, store=store, statuses=None).stdout
@@ -283,7 +409,6 @@ class World:
             self.model.lossy.add(stream)
 
     def archive(self):
-        self.model.has_archived = True
         self.remove(self.random.choice(('--archive', f'--archive={self.work / self.cold}')))
 
     def expire(self):
@@ -294,7 +419,8 @@ class World:
         if listed := self.call('esdb-archive', 'list', '--json', stream, statuses=(0, NOT_FOUND)).stdout.splitlines():
             oldest = json.loads(listed[0])
             is_outside = (self.work / self.cold / oldest['key']).exists()
-            self.call('esdb-archive', 'delete', '--no-require-snapshot', *[f'--archive={self.work / self.cold}'] * is_outside, oldest['key'])
+            self.call('esdb-archive', 'delete', '--no-require-snapshot', '--ignore-subscriptions',
+                      *[f'--archive={self.work / self.cold}'] * is_outside, oldest['key'])
             self.destroy(stream, self.model.events[stream][oldest['from']:oldest['to'] + 1])
 
     def scavenge_everywhere(self, *options, statuses=(0,)):
@@ -333,13 +459,16 @@ class World:
             (self.work / 'away').rename(path)
 
     def unmount(self):
+        self.await_follower()
         with self.archives_away():
             self.ask(6, are_archives_at_hand=False)
+            self.consume(are_archives_at_hand=False)
 
     def erase_while_unmounted(self):
         """The archive comes back with the event still in it."""
         if not (event := self.choose_event()):
             return
+        self.await_follower()
         self.call('esdb-scavenge', '--no-require-snapshot', '--erase', event, store='twin')
         with self.archives_away():
             self.call('esdb-scavenge', '--no-require-snapshot', '--erase', event, statuses=(0, NOT_FOUND, INCOMPLETE))
@@ -357,6 +486,8 @@ class World:
         """Both stores are lost, with all archives."""
         if not self.saved:
             self.back_up()
+        self.await_follower()
+        self.stop_follower()
         self.stop_server()
         shutil.rmtree(self.work / self.cold, ignore_errors=True)
         for store in 'twin', 'store':
@@ -364,19 +495,26 @@ class World:
             self.call('esdb-backup', 'restore', f'{store}.backup', store, store=store)
         self.call('esdb-archive', 'delete', '--lost', f'--archive={self.work / self.cold}', statuses=(0, NOT_FOUND))
         self.model, self.saved, self.cold = self.saved, None, f'cold-{len(self.history)}'
+        self.model.consumers = [consumer for consumer in self.model.consumers if consumer.kind != 'cursor file']  # of the lost history
         self.start_server()
+        self.start_follower()
 
     def play(self, steps, may_destroy):
         weights = {self.append: 6, self.archive: 7, self.erase: 2, self.delete: 1, self.unmount: 2, self.erase_while_unmounted: 1,
+                   self.consume: 6, self.kill_consumer: 2, self.pause_follower: 2, self.await_follower: 1,
                    self.back_up: 1, self.restore: 1, self.expire: 1.5 * may_destroy, self.expire_archive: 1.5 * may_destroy}
         for store in 'twin', 'store':
             self.call('esdb-init', store=store)
         self.start_server()
+        self.start_follower()
         for stream in STREAMS * 2:
             self.append(stream)
         for step in self.random.choices(list(weights), list(weights.values()), k=steps):
             step()
             self.ask(4)
+        self.await_follower()
+        for consumer in self.model.consumers:
+            self.run_consumer(consumer)
 
 
 def try_seed(seed, work, args):
@@ -391,6 +529,7 @@ def try_seed(seed, work, args):
         except (Fault, subprocess.TimeoutExpired) as fault:
             return '\n    '.join([f'FAILS with --seed {seed}: {str(fault).strip()}', *world.history]), world.answered
         finally:
+            world.stop_follower()
             world.stop_server()
 
 
@@ -400,7 +539,7 @@ def main():
     parser.add_argument('--tools', type=os.path.abspath, default='build/bin', help='the tools to test, in their build directory')
     parser.add_argument('--seed', type=int, default=int(os.environ.get('SEED') or 1), help='the first seed')
     parser.add_argument('--seeds', type=int, default=1, help='how many seeds to try')
-    parser.add_argument('--steps', type=int, default=25, help='the number of steps for each seed')
+    parser.add_argument('--steps', type=int, default=35, help='the number of steps for each seed')
     parser.add_argument('--interfaces', nargs='+', choices=interfaces, default=interfaces, help='ask only through these')
     args = parser.parse_args()
     os.environ['ESDB_LIBRARY'] = f'{args.tools}/../libesdb.so.0'

@@ -103,7 +103,7 @@ check_key() {
     for action in "archive exists $2" "archive verify $2" "archive read a --exit-status --versions ${2:2:1}" \
         "proof prove pos:$position" "archive restore --new-times --into from-$1 $2"; do
         if [ "$1" = command ]; then
-            run -4 eval "esdb-$action"
+            run "-$([[ $action == 'archive read'* ]] && echo 9 || echo 4)" eval "esdb-$action"
             assert_output --partial 'not searched: exec:'
         else
             run -0 eval "esdb-$action"

@@ -63,7 +63,7 @@ sql() {
     [ "$(payments)" = 11 ]
 }
 
-@test "an import fails without the archives of its streams, which a single append does not need" {
+@test "an import fails without an archive that may have its ids, which new ids do not need" {
     mv store/archive away
     run -9 esdb-append --skip-known account <payments
     [[ $output == *--no-archive* ]]
@@ -73,16 +73,45 @@ sql() {
     esdb-append -q --idempotent --event-id single -t Paid --no-data account
     one_more >another
     esdb-append -q --idempotent account <another
+    jq -c '.event_id += "-new"' payments | esdb-append -q --skip-known account
+    run -9 esdb-append --idempotent account < <(head -n 1 payments)
     jq -c 'del(.event_id)' payments | esdb-append -q --source job:1 account
 }
 
-@test "an idempotent import reads archives over HTTP, and is refused by address" {
+@test "a single event is recognized in archives, in every way to append it" {
+    start_server
+    head -n 1 payments >first
+    for place in store "$URL"; do
+        esdb-append -S "$place" --idempotent account <first | jq_true '.existed and .first_version == 0'
+        jq -c '{events: [.]}' first | esdb-append -S "$place" --idempotent --commands account | jq_true .existed
+        run -3 esdb-append -S "$place" --idempotent --event-id e0 -t Paid -d n=5 account
+    done
+    [ "$(post '/streams/account?idempotent' <first)" = 200 ]
+    [ "$(payments)" = 10 ]
+}
+
+@test "the index finds each archive of a stream, also after an erasure and an expiry, and is not needed" {
+    for n in 1 2 3; do
+        jq -c --arg n "$n" '.event_id += "-" + $n' payments | head -n $((n + 3)) | esdb-append -q account
+        esdb-scavenge -q
+    done
+    esdb-scavenge -q --erase e1-1
+    esdb-archive delete -q account/0-6.archive
+    mv store/archive away
+    esdb-append -q --idempotent --event-id new -t Paid --no-data account
+    run -9 esdb-append --idempotent --event-id e2-1 -t Paid -d n=2 account
+    mv away store/archive
+    esdb-append --idempotent --event-id e2-1 -t Paid -d n=2 account | jq_true .existed
+    rm store/tables/archives*
+    esdb-append --idempotent --event-id e2-1 -t Paid -d n=2 account | jq_true .existed
+}
+
+@test "an idempotent import reads archives over HTTP and by address" {
     start_server
     [ "$(post '/streams/account?idempotent' <payments)" = 200 ]
     [ "$(jq .existed body)" = true ]
     [ "$(post '/streams/account?idempotent&batch=2' <payments)" = 200 ]
-    run -9 esdb-append -S "$URL" --idempotent account <payments
-    [[ $output == *'account: has archived events'*'add --no-archive' ]]
+    esdb-append -S "$URL" --idempotent account <payments | jq_true .existed
     [ "$(payments)" = 10 ]
     esdb-append -q -S "$URL" --idempotent log <payments
     head -n 2 payments | esdb-append -q -S "$URL" --idempotent --no-archive account
@@ -93,6 +122,8 @@ sql() {
 # ---- conditions ----
 
 @test "fail-if is refused if a match may have been removed" {
+    seq 4 | esdb-append -q --lines -t Line --tag other log
+    esdb-scavenge -q
     start_server
     append_unless() {
         echo '{"event_type":"Other"}' | post "/streams/new?fail-if=$(jq -rn --arg t "$1" '[{types: [$t], tags: ["n:0"]}] | tojson | @uri')${2-}"
@@ -174,27 +205,26 @@ sql() {
     done
 }
 
-@test "ignore-removals in SQL accepts destroyed events, but not archived ones" {
+@test "ignore-removals in SQL accepts destroyed events, but not a missing archive" {
     needs_built esdb.so
     count() { sql "SELECT count(*) FROM esdb_events('store', '$1', '', '$2') WHERE stream_id = '$3'"; }
-    run ! count '' ignore-removals account
-    [[ $output == *"account: has archived events"* ]]
-    [ "$(count '' 'ignore-removals no-archive' account)" = 3 ]
+    [ "$(count '' ignore-removals account)" = 10 ]
     [ "$(count '' 'ignore-removals strict' log 2>&1)" = 3 ]
     bookmark=$(sql "SELECT bookmark FROM esdb_end('store')")
     seq 5 | esdb-append -q --lines -t Paid account
     esdb-scavenge -q
+    [ "$(count "$bookmark" strict account)" = 5 ]
+    mv store/archive away
     run ! count "$bookmark" ignore-removals account
-    [[ $output == *"account: has archived events"* ]]
+    [[ $output == *"were archived"*"'no-archive'"* ]]
     [ "$(count "$bookmark" 'ignore-removals no-archive' account)" = 3 ]
 }
 
-@test "SQL fails if it needs archived events, or if its start reaches destroyed ones" {
+@test "SQL reads archived events, and fails if its start reaches destroyed ones" {
     needs_built esdb.so
-    run ! sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'account'"
-    [[ $output == *"account: has archived events"*"'no-archive'"* ]]
-    run ! sql "SELECT version FROM esdb_events('store') WHERE stream_id = 'account' ORDER BY position LIMIT 1"
-    run ! sql "SELECT version FROM esdb_events('store') WHERE event_id = 'e0'"
+    [ "$(sql "SELECT count(*) FROM esdb_events('store') WHERE stream_id = 'account'")" = 10 ]
+    [ "$(sql "SELECT version FROM esdb_events('store') WHERE stream_id = 'account' ORDER BY position LIMIT 1")" = 0 ]
+    [ "$(sql "SELECT version FROM esdb_events('store') WHERE event_id = 'e1'")" = 1 ]
     run -0 sql "SELECT count(*) FROM esdb_events('store', '', '', 'no-archive strict') WHERE stream_id = 'account'"
     [ "$output" = 3 ]
     run -0 sql "SELECT version FROM esdb_events('store') WHERE stream_id = 'account' ORDER BY position DESC LIMIT 2"
@@ -208,93 +238,122 @@ sql() {
     [ "$output" = 3 ]
 }
 
-@test "a subscription does not begin before archived events" {
-    run -9 esdb-sub create a account
-    [[ $output == *'account: has archived events'*--no-archive ]]
-    run -9 esdb-tail --name a account --once
-    run -9 esdb-tail --name a account --dry-run
-    assert_empty_stdout esdb-sub list --json
-    esdb-sub create a account --from pos:7
-    esdb-sub create b account --no-archive
-    esdb-sub create c --all -t Opened
-    esdb-sub create d log
-    [ "$(esdb-tail --name e account --once --no-archive | wc -l)" = 3 ]
-    esdb-tail --name e account --once
+# gets NUMBERS ARGUMENT...: esdb-tail delivers these payments, and says nothing.
+gets() {
+    run_split esdb-tail --once --jq .data.n "${@:2}"
+    assert_equal "${*:2}: $status $(xargs <<<"$output") $stderr" "${*:2}: 0 $1 "
 }
 
-@test "a seek does not go before archived events" {
-    esdb-sub create a account --from end
-    run -9 esdb-sub seek a start
-    run -9 esdb-sub seek a pos:6 --dry-run
-    run -9 esdb-tail --name a account --change --from start --once
-    assert_empty_stdout esdb-tail --name a --once
-    esdb-sub seek a pos:7
+ALL='0 1 2 3 4 5 6 7 8 9'
+
+# bats test_tags=quick
+@test "a new subscription catches up through archives, unless it was created for the log alone" {
+    esdb-sub create a account
+    esdb-sub create b account --no-archive
+    assert_equal "$(esdb-tail --name new account --dry-run | wc -l)" 10
+    gets '0 1 2' --name a --limit 3
+    gets '3 4 5 6 7 8 9' --name a
+    gets '' --name a
+    gets '7 8 9' --name b
+    gets '7 8 9' --name c account --no-archive
+}
+
+@test "a subscription and a link of version 2.0 keep reading only the log" {
+    needs_release 2.0.0 esdb-sub esdb-link esdb-jq
+    "$OLD/esdb-sub" create a account --no-archive
+    "$OLD/esdb-link" create a account --jq . --no-archive
+    gets '7 8 9' --name a
+    esdb-link run --once
+    assert_equal "$(esdb-read --link a --count)" 3
+    esdb-archive delete -q --before now account
+}
+
+@test "a subscription stops before a missing archive, and goes on when it is back" {
+    esdb-sub create a account
+    mv store/archive away
+    for _ in 1 2; do
+        run_split esdb-tail --name a --once --no-warn removed-events
+        assert_equal "$status $output" '9 '
+    done
+    mv away store/archive
+    gets "$ALL" --name a
+}
+
+@test "an archive does not expire before its subscriptions and links have read it" {
+    esdb-sub create a account
+    esdb-link create b account --jq .
+    run -9 esdb-archive delete --before now account
+    assert_output --regexp 'account: archives are kept for the (subscription a|link b),'
+    run -9 esdb-archive delete account/0-6.archive
+    gets "$ALL" --name a
+    run -9 esdb-archive delete --before now --no-require-snapshot account
+    assert_output --partial 'the link b'
+    esdb-archive delete -q --before now --ignore-subscriptions account
+    assert_equal "$(payments)" 3
+    run -9 esdb-link run --once
+}
+
+@test "a seek goes back into archives, and says whether they are read from then on" {
+    esdb-sub create a account --from end --no-archive
+    esdb-sub seek a pos:6 --dry-run --json | jq_true '.replayed == 4 and (.lacks_removed | not)'
+    esdb-sub seek a start
+    gets "$ALL" --name a
     esdb-sub seek a start --no-archive
-    [ "$(esdb-tail --name a account --change --from start --once --no-archive | wc -l)" = 3 ]
+    gets '7 8 9' --name a
+    gets "$ALL" --name a account --change --from start
 }
 
 @test "the same holds for subscriptions over HTTP" {
     start_server
-    [ "$(post '/subscriptions/a?stream=account' -X PUT </dev/null)" = 409 ]
-    [ "$(post '/subscriptions/a?stream=account&no-archive' -X PUT </dev/null)" = 201 ]
-    [ "$(post '/subscriptions/a?stream=account&change&from=start' -X PUT </dev/null)" = 409 ]
-    [ "$(post '/subscriptions/a/seek?to=start' </dev/null)" = 409 ]
+    [ "$(post '/subscriptions/a?stream=account' -X PUT </dev/null)" = 201 ]
+    gets "$ALL" -S "$URL" --name a
     [ "$(post '/subscriptions/a/seek?to=start&no-archive' </dev/null)" = 200 ]
-    run -9 esdb-tail -S "$URL" account --from start --once --cursor-file cursor
-    esdb-tail -S "$URL" account --from start --once --cursor-file cursor --no-archive
+    gets '7 8 9' -S "$URL" --name a
+    gets "$ALL" -S "$URL" account --from start --cursor-file cursor
 }
 
-@test "a new cursor file does not begin before archived events" {
-    run -9 esdb-tail account --from start --once --cursor-file cursor
-    run -9 esdb-tail account -n 4 --limit 1 --cursor-file cursor
-    [ ! -e cursor ]
-    esdb-tail account -n 2 --once --cursor-file last
-    [ "$(esdb-tail account --from start --once --cursor-file cursor --no-archive | wc -l)" = 3 ]
-    esdb-tail account --from start --once --cursor-file cursor
+@test "a cursor file begins in archives, and continues there" {
+    gets '0 1' account --from start --limit 2 --cursor-file cursor
+    gets '2 3 4 5 6 7 8 9' account --cursor-file cursor
+    gets '6 7 8 9' account -n 4 --cursor-file last
+    gets '7 8 9' account --from start --cursor-file other --no-archive
 }
 
-@test "the program of a new link does not begin before archived events" {
-    run -9 esdb-link create a account --jq .
-    assert_empty_stdout esdb-link list --json
-    esdb-link create a account --jq . --no-archive
-    esdb-link create b account --jq . --from pos:7
-    esdb-link create c account
+@test "the program of a new link reads archived events" {
+    esdb-link create a account --jq .
+    esdb-link create b account --jq . --no-archive
+    esdb-link run --once
+    esdb-link run --once
+    assert_equal "$(esdb-read --link a --jq .data.n | xargs)" "$ALL"
+    assert_equal "$(esdb-read --link b --jq .data.n | xargs)" '7 8 9'
 }
 
-@test "Python refuses a condition and a subscription that would miss archived events" {
+@test "Python refuses a condition that would miss archived events, and its subscriptions get them" {
     "$REPO/tests/python/bin/python3" - <<'PYTHON'
 from libesdb import Incomplete, NewEvent, Query, Store
 
 store = Store("store")
-for call in (
-    lambda **how: store.append("new", NewEvent("Other"), fail_if=Query("account", tags=["n:0"]), **how),
-    lambda **how: store.subscribe("a", "account", once=True, **how).close(),
-    lambda **how: store.subscribe("a", "account", once=True, change=True, restart=True, **how).close(),
-):
-    try:
-        call()
-    except Incomplete as refusal:
-        assert "archive=False" in str(refusal)
-    else:
-        raise AssertionError("not refused")
-    call(archive=False)
-with store.subscribe("model", "account", after=None, once=True) as events:
-    assert sum(1 for _ in events) == 10
+try:
+    store.append("new", NewEvent("Other"), fail_if=Query("account", tags=["n:0"]))
+except Incomplete as refusal:
+    assert "archive=False" in str(refusal)
+else:
+    raise AssertionError("not refused")
+store.append("new", NewEvent("Other"), fail_if=Query("account", tags=["n:0"]), archive=False)
+for name, how, count in ("a", {}, 10), ("b", {"archive": False}, 3), ("model", {"after": None}, 10):
+    with store.subscribe(name, "account", once=True, **how) as events:
+        assert sum(1 for _ in events) == count
 PYTHON
 }
 
 @test "events whose archives have expired count as destroyed" {
-    run -9 esdb-sub create mailer account
     esdb-archive delete -q --before now account
-    esdb-sub create mailer account
+    gets '7 8 9' --name mailer account
     assert_equal "$(esdb-tail account --once -o data | wc -l)" 3
     assert_empty_stdout esdb-stream list --archived
     assert_equal "$(sql "select count(*) from esdb_events('$ESDB_STORE') where stream_id = 'account'")" 3
     run -9 esdb-tail account --once --from pos:1
     assert_output --partial '[removed-events]'
-    one_more | esdb-append -q account
-    esdb-scavenge -q --ignore-subscriptions
-    run -9 esdb-sub create second account
 }
 
 @test "one event can be read by its position between destroyed events" {

@@ -70,7 +70,8 @@ position_time() {
     printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
     printf '{"event_type":"x","data":"%060000d"}' 0 | esdb-append -q later
     scavenge --before-version 5 c
-    run -9 esdb-read c --as-of "pos:$at" --versions ..2 --count --no-warn removed-events
+    run -9 esdb-read c --as-of "pos:$at" --versions ..2 --count
+    run -0 esdb-read c --as-of "pos:$at" --versions ..2 --count --no-warn removed-events
     run -0 esdb-read c --as-of "pos:$at" --versions ..1 --count --no-warn removed-events
     assert_output 0
 }
@@ -222,7 +223,7 @@ position_time() {
     assert_equal "$(esdb-trace effects a-290 | jq -r .event_id)" 'a-291'
     assert_equal "$(esdb-trace cause b-5 | jq -r .event_id)" 'b-4'
     run_split esdb-trace cause a-280
-    assert_message 9 'esdb-trace: a-280: its cause a-279 is not in the store'
+    assert_message 9 'esdb-trace: a-280: its cause a-279 is not in the store, and may have been removed'
     assert_equal "$(esdb-trace correlated c29 | wc -l)" 20
     assert_equal "$(esdb-trace correlated c20 | wc -l)" 10
     assert_equal "$(esdb-trace chain b-9 | wc -l)" 10

@@ -59,10 +59,9 @@ two_streams() {
     projects 'A B C D'
 }
 
-@test "the projection of sql.md fails if it needs archived events, and continues after a refill" {
+@test "the projection of sql.md reads archives, and fails while they are away" {
     place() { esdb-append -q -t OrderPlaced -d "city=$2" "$1"; }
     archive() { esdb-scavenge -q --archive --before now --no-require-snapshot "$1"; }
-    refill() { eval "$(sed -n '/^end=/,/^END/p' "$REPO/docs/building/sql.md")"; }
     projects() {
         run -0 sqlite3 shop.db <project.sql
         assert_equal "$(tr , '\n' <<<"$output" | sort | xargs)" "$1"
@@ -84,12 +83,9 @@ two_streams() {
     projects '1 2'
 
     sqlite3 shop.db 'DROP TABLE orders; DROP TABLE progress'
-    fails_twice
     mv shop/archive away
-    run -9 refill
     fails_twice
     mv away shop/archive
-    refill
     projects '1 2'
 
     place order-5 5
@@ -97,8 +93,6 @@ two_streams() {
     projects '1 2'
     esdb-stream undelete order-5
     archive order-5
-    fails_twice
-    refill
     place order-6 6
     projects '1 2 5 6'
 }

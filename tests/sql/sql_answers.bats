@@ -26,20 +26,22 @@ db.create_function("append", 0, lambda: subprocess.call("esdb-append -q -t A --n
 exec(sys.stdin.read())'
 }
 
-# warns COUNT STATEMENT...
+# warns 0|1 STATEMENT...: the statements are silent. With 1, they fail if they are made strict.
 warns() {
+    local strict=("${@:2}")
+    run --separate-stderr sql "${strict[@]//"esdb_events('s')"/"esdb_events('s', '', '', 'strict')"}"
+    assert_equal "$2: $status $(grep -c '^esdb_events: warning: a: retention has removed' <<<"$stderr")" "$2: $1 $1"
     run -0 --separate-stderr sql "${@:2}"
-    assert_equal "$2: $(grep -c '^esdb_events: warning: a: retention has removed' <<<"$stderr")" "$2: $1"
-    [ "$1" != 0 ] || assert_equal "$stderr" ''
+    assert_equal "$stderr" ''
 }
 
-@test "a statement that reaches removed events warns once, and no other does" {
+@test "a strict statement that reaches removed events warns once, and no other does" {
     local all="esdb_events('s')" rest
     warns 0 "SELECT count(*) FROM $all"
     esdb-scavenge -q --keep 1 --no-require-snapshot a
     warns 1 "SELECT count(*) FROM $all"
     assert_output 3
-    warns 2 "SELECT count(*) FROM $all" "SELECT sum(version) FROM $all"
+    warns 1 "SELECT sum(version) FROM $all"
     for rest in "WHERE stream_id = 'a'" "WHERE stream_id GLOB 'a*'" "WHERE stream_id IN ('a', 'b')" \
         "WHERE event_id = 'gone'" 'LIMIT 1' 'ORDER BY position DESC' "x JOIN $all y USING (stream_id)" \
         "UNION ALL SELECT * FROM $all" "x WHERE (SELECT count(*) FROM $all y WHERE y.position <= x.position) > 0"; do
@@ -74,16 +76,16 @@ warns() {
     assert_output $'0\n1\n1\n2'
 }
 
-@test "the warning reaches SQLite's log, and a program that runs several statements at once" {
-    esdb-scavenge -q --keep 1 --no-require-snapshot a
-    warns 1 '.log stdout' "SELECT count(*) FROM esdb_events('s')"
-    assert_line --partial '(28) esdb_events: a: retention has removed'
+@test "a warning reaches SQLite's log, and a program that runs several statements at once" {
+    esdb-append -q --system --preserve a <<<'{"event_type":"T","epoch_us":"2200-01-01T00:00:00Z"}'
+    run -0 sql '.log stdout' "SELECT count(*) FROM esdb_events('s') WHERE epoch_us < $((EPOCHSECONDS + 1))000000"
+    assert_line --regexp '^\(28\) esdb_events: .*dated in the future'
     run -0 program <<'END'
 unfinished = db.execute("VALUES (1), (2), (3)")
-db.execute("SELECT (SELECT count(*) FROM esdb_events('s') WHERE position < value) FROM json_each('[7, 8, 9]')").fetchall()
+db.execute("SELECT (SELECT count(*) FROM esdb_events('s') WHERE epoch_us < (unixepoch() + value) * 1000000) FROM json_each('[1, 2]')").fetchall()
 END
     assert_equal "${#lines[@]}" 1
-    assert_output --partial 'retention has removed'
+    assert_output --partial 'dated in the future'
 }
 
 @test "all uses of a store in a statement end at the same event, and a later statement sees more" {
@@ -140,12 +142,13 @@ END
     assert_output --partial "no warning is named 'nonsense'"
 }
 
-@test "a statement warns of a truncation, and passes on the warnings of the library" {
+@test "a strict statement fails for a truncation, and passes on the warnings of the library" {
     # shellcheck disable=SC2016 # the name of a type
     esdb-append -q -t '$event-erased' --no-data b
     esdb-stream truncate a --before 1
     run -0 sql "SELECT count(*) FROM esdb_events('s', '', '', 'erasures')"
     assert_line --regexp '^esdb_events: warning: .*\[skipped-events\]$'
+    run -1 sql "SELECT count(*) FROM esdb_events('s', '', '', 'strict')"
     assert_line --regexp '^esdb_events: warning: a: events before version 1 were truncated.*\[removed-events\]$'
     run -1 sql "SELECT count(*) FROM esdb_events('s', '', '', 'erasures strict no-warn=removed-events')"
 }

@@ -51,10 +51,14 @@ each_fold() {
     assert_equal "$(curl -sSf "$URL/state/a?sum=.data.n&no-archive=true")" 4
 }
 
-@test "every kind of fold is refused if events are gone, unless --no-snapshot accepts that" {
+@test "every kind of fold is refused if events are gone, and saves such a state only with --no-snapshot" {
     expire a
-    each_fold refuses --no-snapshot --no-snapshot
-    each_fold refuses --no-snapshot --no-snapshot --no-warn removed-events --no-archive
+    each_fold refuses 'removed-events|--no-snapshot' 'removed-events|--no-snapshot'
+    gives 4 a --reduce "$ADD" --no-warn removed-events
+    gives 4 a --reduce "$ADD" --right --no-warn removed-events
+    gives 12 a b --sum .data.n --no-warn removed-events
+    refuses --no-snapshot a --reduce "$ADD" --name one --no-warn removed-events
+    refuses 'without --save-snapshot' a --reduce "$ADD" --save-snapshot --no-warn removed-events
     assert_empty_stdout esdb-sub list
     each_fold gives 4 12 --no-snapshot
 }

@@ -39,7 +39,7 @@ outlive_events() {
     outlive_events a
     run -9 new a
     assert_line --regexp "^esdb-fold:   --keep-state='$kind' \(version 1 of a, last saved 20[-0-9T:.+]+\)$"
-    assert_output --partial '(--no-snapshot leaves out the removed events, and folds the rest)'
+    assert_output --partial '(--no-warn removed-events leaves out the removed events, and folds the rest)'
     gives 3 new a --keep-state="$kind"
     run -9 new a
     gives 3 new a --keep-state="$kind" --save-snapshot=100 --strict
@@ -105,7 +105,7 @@ outlive_events() {
     put a 4
     run_split new a --init 0
     assert_equal "$status $output" '9 '
-    assert_regex "$stderr" "--no-snapshot leaves out the removed events.*--keep-state='$kind'"
+    assert_regex "$stderr" "--no-warn removed-events leaves out the removed events.*--keep-state='$kind'"
     gives 43 new a --init 0 --keep-state="$kind" --save-snapshot
     gives 43 new a --init 0 --strict
 }
@@ -226,7 +226,7 @@ outlive_events() {
     put b 1 2
     cut_before 1 b --archive
     run -9 old b --no-archive
-    assert_output --partial '(without --no-archive, archived events are included; --no-snapshot leaves out'
+    assert_output --partial '(without --no-archive, archived events are included; --no-warn removed-events leaves out'
     gives 3 old b
 }
 
@@ -547,7 +547,7 @@ projection_outlives_events() {
     outlive_events a
     put a 5
     run -9 new a --no-snapshot --save-snapshot
-    assert_output --partial '(--no-snapshot without --save-snapshot leaves out the removed events'
+    assert_output --partial '(--no-warn removed-events without --save-snapshot leaves out the removed events'
     gives 50 new a --no-snapshot
 }
 

@@ -16,6 +16,12 @@ event() {
          metadata: ({causation_id: $cause, correlation_id: $correlation, actor_id: $actor} | with_entries(select(.value != null and .value != "")))}'
 }
 
+# Destroys an event at position 0, which could have been any cause that is missing. Its truncation has position 1.
+lose_an_event() {
+    esdb-append -q -t T --no-data lost
+    esdb-stream truncate --before 1 lost >/dev/null
+}
+
 # An order: placed -> paid -> shipped -> closed, paid -> mailed.
 order() {
     {
@@ -232,23 +238,32 @@ cycle    none'
 
 @test "what looks like an entity stays as it is in the labels of DOT" {
     event 'a&b' '"&gt;"' 's&amp;' 'T&#65;' | esdb-append -q
-    run -9 esdb-trace dot 'a&b'
+    run -0 esdb-trace dot 'a&b'
     assert_line '    "a&b" [label="T&amp;#65;\ns&amp;amp;@0"];'
     assert_line '    "&gt;" [style=dashed, label="&amp;gt;\nnot in the store"];'
 }
 
-@test "a cause that is not in the store is named, and the status is 9" {
+@test "a cause that is no event, such as a command, leaves a trace whole while nothing was removed before its effect" {
+    CORRELATION=c event orphan '"command"' | esdb-append -q
+    lose_an_event
+    for command in chain ancestors graph tree; do assert_empty_stderr esdb-trace "$command" orphan; done
+    run_split esdb-trace cause orphan
+    assert_message 4 'esdb-trace: orphan: its cause is not an event of the store'
+}
+
+@test "a cause that may have been removed is named, and the status is 9" {
+    lose_an_event
     {
         CORRELATION=c event orphan '"gone"'
         CORRELATION=c event child '"orphan"'
     } | esdb-append -q
-    gone='esdb-trace: orphan: its cause gone is not in the store'
+    gone='esdb-trace: orphan: its cause gone is not in the store, and may have been removed'
     run_split esdb-trace cause orphan
     assert_message 9 "$gone"
     ids chain child
     assert_failure 9
     assert_output 'orphan child'
-    assert_equal "$stderr" 'esdb-trace: child: the cause of the event at position 0, gone, is not in the store'
+    assert_equal "$stderr" 'esdb-trace: child: the cause of the event at position 2, gone, is not in the store, and may have been removed'
     for command in ancestors topo roots leaves graph dot tree stats; do
         run_split esdb-trace "$command" child
         assert_failure 9
@@ -271,6 +286,7 @@ cycle    none'
 }
 
 @test "no path between two events is status 4; a broken chain makes it unknown" {
+    lose_an_event
     order
     run_split esdb-trace path mailed closed
     assert_message 4 'esdb-trace: mailed is not a cause of closed'
@@ -284,7 +300,7 @@ cycle    none'
     run_split esdb-trace path placed orphan
     assert_failure 9
     assert_output ''
-    assert_equal "$stderr" 'esdb-trace: orphan: its cause gone is not in the store
+    assert_equal "$stderr" 'esdb-trace: orphan: its cause gone is not in the store, and may have been removed
 esdb-trace: placed is not a known cause of orphan'
 }
 
@@ -356,6 +372,7 @@ esdb-trace: placed is not a known cause of orphan'
 }
 
 @test "the graph of a correlation has its events; external causes are distinguished from missing ones" {
+    lose_an_event
     {
         event outer ''
         CORRELATION=c event one '"outer"'
@@ -365,7 +382,7 @@ esdb-trace: placed is not a known cause of orphan'
     } | esdb-append -q
     run_split esdb-trace graph c
     assert_failure 9
-    assert_equal "$stderr" 'esdb-trace: three: its cause nowhere is not in the store'
+    assert_equal "$stderr" 'esdb-trace: three: its cause nowhere is not in the store, and may have been removed'
     assert_equal "$(jq -c '[.roots, [.nodes[].event_id], .missing, .outside]' <<<"$output")" \
         '[["one","three"],["one","two","three"],[{"causation_id":"nowhere","effect":"three"}],[{"causation_id":"outer","effect":"one"}]]'
     ids graph one
@@ -449,7 +466,7 @@ esdb-trace: placed is not a known cause of orphan'
     ids effects number
     assert_output twice
     ids chain float
-    assert_failure 9
+    assert_output float
     for id in null n2 t o deep empty array; do
         run_split esdb-trace cause "$id"
         assert_message 4 "esdb-trace: $id: has no cause"
@@ -544,13 +561,14 @@ esdb-trace: try 'esdb-trace --help'"
 }
 
 @test "control characters of ids reach no terminal and no line" {
+    lose_an_event
     printf '%s\n' '{"stream_id":"s","event_type":"T","event_id":"e","metadata":{"causation_id":"\u001b[31m\nx\u009b"}}' |
         esdb-append -q
     visible='\x1b[31m\x0ax\xc2\x9b'
     run_split esdb-trace tree e
     assert_failure 9
     assert_output "T  s@0  e  (cause $visible is not in the store)"
-    assert_equal "$stderr" "esdb-trace: e: its cause $visible is not in the store"
+    assert_equal "$stderr" "esdb-trace: e: its cause $visible is not in the store, and may have been removed"
     run_split esdb-trace dot e
     assert_line --partial '"\\x1b[31m\\x0ax\\xc2\\x9b" -> "e" [style=dashed];'
     command -v script >/dev/null || skip 'needs script'

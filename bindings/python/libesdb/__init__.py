@@ -70,20 +70,20 @@ A program that keeps a read model passes its saved bookmark to subscribe() as `a
 
 Removed events
 --------------
-read() and follow() include archived events, and open archives only if the query needs some. They raise Incomplete if an
+read(), follow() and subscribe() include archived events, and open archives only if they need some. They raise Incomplete if an
 archive is away, unless archive=False limits them to the log. They also do if the query's `since`, `from_position` or
 `from_version` is above 0 and reaches destroyed events. So does seen(), whatever the range. `fail_if` reads no archives,
 so it raises Incomplete if a match may be archived or destroyed.
 
-A reader that continues after a bookmark raises Incomplete if retention has destroyed events that it had not read. An
-open reader also does if retention archives such events. load() leaves out erased events.
+A reader that continues after a bookmark raises Incomplete if retention has destroyed events that it had not read.
+So does an open reader. load() leaves out erased events.
 
 If events that existed at the time of `as_of` were removed since, the reader raises Incomplete at its end, and logs a
 warning if they may precede its first event. A reader can go on after Incomplete, Invalid and Corrupt, in either
 direction.
 
 A fold over events that retention or a truncation has destroyed raises Incomplete. To ask only about the remaining
-events, give the query a later `since`, or pass snapshot=False.
+events, give the query a later `since`, or open the store with no_warn="removed-events".
 
 With Query(erasures=True), a reader gets a $stream-closed for each permanent deletion. The next scavenge removes that
 notice together with the name of the stream. A reader that continues from an earlier bookmark then raises Incomplete,

@@ -24,7 +24,6 @@ PAUSED = 2
 ECONFLICT = -10002
 EPOISONED = -10009
 EHISTORY = -10010
-EINCOMPLETE = -10011
 ENEEDED = -10013
 
 # Expected versions
@@ -56,9 +55,9 @@ INVERT = 32
 ALL_TAGS = 64
 UPCAST = 256
 WITH_ERASURES = 2048
-ON_DEMAND = 4096
 FOLLOW = 8192
 NO_ARCHIVE = 16384
+WITH_ARCHIVES = 32768
 
 # Two kinds of fold, and their flags
 FOLD_TAGGED = 0
@@ -85,7 +84,6 @@ SAVE_LAZY = 1
 # Why a range may lack events
 LACK_REMOVED = 0
 LACK_LOST = 2
-LACK_ARCHIVED = 3
 
 # Sizes in bytes
 HISTORY_SIZE = 96
@@ -400,6 +398,7 @@ batch_clear = function("batch_clear", None, c_void_p)
 batch_add = function("batch_add", c_int, c_void_p, P(NewEvent), P(Error))
 batch_expect = function("batch_expect", c_int, c_void_p, Text, c_int64, P(Error))
 batch_expect_seen = function("batch_expect_seen", c_int, c_void_p, Text, P(Error))
+batch_find_archived = function("batch_find_archived", c_int, c_void_p, c_void_p, P(Receipt), P(Error))
 append = function("append", c_int, c_void_p, c_void_p, c_uint, P(Receipt), P(Error))
 seen = function("seen", c_int, c_void_p, P(Query), P(c_char_p), P(Error))
 seen_before = function("seen_before", c_int, c_void_p, P(Query), c_uint64, P(c_char_p), P(Error))
@@ -434,11 +433,10 @@ bookmark_print = function("bookmark_print", c_size_t, P(Bookmark), c_char_p)
 
 archive_open = function("archive_open", c_int, c_void_p, c_char_p, c_uint, P(c_void_p), P(Error))
 archive_close = function("archive_close", None, c_void_p)
-archive_cursor_merge = function("archive_cursor_merge", c_int, c_void_p, P(Query), c_void_p, P(c_void_p), P(Error))
-archive_cursor_next = function("archive_cursor_next", c_int, c_void_p, P(Event), P(Error))
-archive_cursor_close = function("archive_cursor_close", None, c_void_p)
+cursor_add_archives = function("cursor_add_archives", c_int, c_void_p, P(Query), c_void_p, P(Error))
 past_is_whole_archived = function("past_is_whole_archived", c_int, c_void_p, c_void_p, P(Query), P(Error))
 query_needs_archives = function("query_needs_archives", c_bool, c_void_p, P(Query))
+query_check_end = function("query_check_end", c_int, c_void_p, P(Query), c_void_p, P(Error))
 query_check_missing = function("query_check_missing", c_int, c_void_p, P(Query), c_void_p, c_bool, P(Error))
 archive_is_whole = function("archive_is_whole", c_int, c_void_p, P(Query), P(Error))
 archive_range_lacks = function("archive_range_lacks", c_int, c_void_p, P(Query), P(Error))

@@ -17,7 +17,6 @@ from uuid import UUID
 from . import _native as c
 from ._errors import Error, Incomplete, UsageError, call, split_warning
 from ._handles import Finalized
-from ._readers import open_needed_archives
 from ._values import encode_program, json_text
 from ._warnings import Audience, fail, refuse_doubts, warn
 
@@ -341,22 +340,16 @@ def encode_query(selection: Selection, db: c_void_p, *, is_fail_if: bool = False
 
 def _selects_any_event(query: Query, db: c_void_p) -> bool:
     """An error counts as no event, because the read that follows reports it."""
-    cursor, archives, merged = c_void_p(), c_void_p(), c_void_p()
+    cursor = c_void_p()
     try:
         q = encode_query(query, db)
         q.limit = min(q.limit, 1)
-        q.flags |= c.ON_DEMAND
+        q.flags |= c.WITH_ARCHIVES
         call(c.cursor_resume, db, q, None, 0, cursor)
-        open_needed_archives(db, q, True, archives)
-        if not archives:
-            return call(c.cursor_next, cursor, c.Event()) == 0
-        call(c.archive_cursor_merge, archives, q, cursor, merged)
-        return call(c.archive_cursor_next, merged, c.Event()) == 0
+        return call(c.cursor_next, cursor, c.Event()) == 0
     except Error:
         return False
     finally:
-        c.archive_cursor_close(merged)
-        c.archive_close(archives)
         c.cursor_close(cursor)
 
 

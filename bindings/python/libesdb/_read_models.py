@@ -3,11 +3,6 @@
 The bookmark alone says which events come next. The checkpoint only makes retention wait, so it never passes the last
 bookmark that the program has saved. A bookmark counts as saved when the program has taken it, and has then asked for
 the next event or has left its `with` block without an exception.
-
-Archives cannot be read with notices of erasures. A rebuild that needs them therefore reads in two stages: the events
-before the end of the log with the archives, and then the later ones with notices. No notice is missed, because the
-first stage leaves out whatever was erased before it began. During that stage, a bookmark is "POSITION+BOOKMARK": the
-next position, and where the second stage begins.
 """
 
 import time
@@ -18,11 +13,9 @@ from . import _native as c
 from ._errors import Incomplete, NotFound, Unavailable, UsageError, ask, call
 from ._handles import Handle
 from ._links import LinkWatch
-from ._readers import IN_ARCHIVES, WAIT_MS, Delivery, Fetch, Reader, Source, open_archives, print_bookmark
+from ._readers import WAIT_MS, Delivery, Fetch, Reader, Source, print_bookmark
 from ._values import Event
-from ._warnings import Audience, refuse_doubts, warn
-
-NOTICE_TYPES = (b"$event-erased", b"$stream-closed")
+from ._warnings import Audience, refuse_doubts
 
 
 class Checkpoint:
@@ -87,7 +80,7 @@ class Checkpoint:
         self._saved = self._describe().position
         self.position = position
         if self._saved > position:
-            call(c.subscription_seek, self._native, position, c.NO_ARCHIVE)
+            call(c.subscription_seek, self._native, position, self._options.query.contents.flags & c.NO_ARCHIVE)
             self._saved = position
         if not self._options.once:
             call(c.subscription_claim, self._native)
@@ -134,25 +127,17 @@ class BookmarkedSubscription(Reader):
     ) -> None:
         self._options = options
         self._given = after
-        self._where = archive
         self._checkpoint = Checkpoint(handle.db, options)
         self._taken_position = 0  # of the bookmark that the program took last
         self._examined = 0  # its streams have no event between the bookmark and this position
-        self._second_stage = ""  # its bookmark
-        self._has_warned_of_omission = False
-        self._archive = c_void_p()
-        self._stored = c_void_p()
-        self._merged = c_void_p()
         options.query.contents.flags |= c.FOLLOW
-        super().__init__(handle, audience, options.query.contents, None, not options.once, timeout)
+        super().__init__(handle, audience, options.query.contents, None, archive, not options.once, timeout)
 
     @property
     def bookmark(self) -> str:
         """The place after the events that were returned, and after those that the filters have rejected since."""
         place = self._place()
         self._taken_position = place.position
-        if place.checked == IN_ARCHIVES:
-            return f"{place.position}+{self._second_stage}"
         return print_bookmark(place)
 
     def _confirm(self) -> None:
@@ -189,73 +174,47 @@ class BookmarkedSubscription(Reader):
         end = c_uint64()
         call(c.end_position, self._db, end)
         self._check_past(end.value)
-        if self._archive:
-            second_stage = c.Bookmark()
-            call(c.bookmark_make, self._db, end.value, second_stage)
-            self._open_both_stages(second_stage)
-        else:
-            self._open_log(c.Bookmark(checked=end.value))
+        self._close_unnamed_archives()
+        self._open_at(c.Bookmark(checked=end.value))
 
     def _resume(self, given: str) -> None:
+        """Among archived events, versions up to 2.0 gave "POSITION+BOOKMARK": the next position, and the end of the log at that time."""
         position, plus, text = given.rpartition("+") if isinstance(given, str) else ("", "", given)
         bookmark = c.Bookmark()
         call(c.bookmark_parse, c.text(text), bookmark)
-        if not plus:
-            self._query.from_position = self._query.since_us = 0  # they only say where a rebuild begins
-            self._open_log(bookmark)
-            return
-        if not (position.isascii() and position.isdigit() and int(position) <= bookmark.position):
+        if plus and not (position.isascii() and position.isdigit() and int(position) <= bookmark.position):
             raise UsageError(f"'{given}' is not a bookmark")
-        call(c.bookmark_check, self._db, bookmark)
-        if not self._where:
-            raise Incomplete("cannot continue a rebuild without the archives that it has begun to read")
-        self._query.from_position = int(position)
-        if self._query.from_position > 0:  # a time such as "-30d" has moved since the rebuild began
-            self._query.since_us = 0
-        self._open_archive()
-        self._check_past(bookmark.position)
-        self._open_both_stages(bookmark)
-
-    def _query_before(self, end: int) -> Any:
-        query = c.Query.from_buffer_copy(self._query)
-        query.flags = query.flags & ~c.WITH_ERASURES | c.ON_DEMAND
-        query.to_position = end - 1
-        return query
+        if plus:
+            call(c.bookmark_check, self._db, bookmark)
+            bookmark = c.Bookmark(position=int(position), checked=bookmark.position if self._where else 0)
+        self._query.from_position = self._query.since_us = 0  # they only say where a rebuild begins
+        self._open_at(bookmark)
 
     def _refuse_unless_accepted(self, name: str, missing: str | None, advice: str = "") -> None:
         if missing and not self._audience.accepts(name):
             raise Incomplete(f"cannot rebuild: {missing}; {advice}to do without the events, open the Store with no_warn='{name}'")
 
-    def _open_archive(self) -> None:
-        if not self._archive:
-            open_archives(self._db, None if isinstance(self._where, bool) else self._where, self._archive)
-
     def _check_past(self, end: int) -> None:
-        """Raises Incomplete unless a rebuild can get all events before `end`. Opens the archives if it needs them."""
+        """Raises Incomplete unless a rebuild can get all events before `end`."""
         if end <= self._query.from_position:
             return
-        past = self._query_before(end)
+        past = c.Query.from_buffer_copy(self._query)
+        past.flags &= ~c.WITH_ERASURES
+        past.to_position = end - 1
         self._refuse_unless_accepted("lost-events", ask(c.range_lacks, self._db, past, c.LACK_LOST))
         missing = ask(c.range_lacks, self._db, past, c.LACK_REMOVED)
-        if missing and self._where:
-            self._open_archive()
+        if missing and self._open_needed_archives():
+            if away := ask(c.archive_is_whole, self._archive, past):
+                raise Incomplete(f"cannot rebuild: {away}; if there are archives elsewhere, pass archive=WHERE")
             missing = ask(c.archive_range_lacks, self._archive, past)
         self._refuse_unless_accepted("removed-events", missing, "if there are archives elsewhere, pass archive=WHERE; ")
 
-    def _open_log(self, bookmark: Any) -> None:
+    def _open_at(self, bookmark: Any) -> None:
         self._after = bookmark
         self._links = LinkWatch(self._db, self._query, bookmark)
         super()._open()
         if self._links.check(bookmark.position, self._fetch.before):
             refuse_doubts()  # before the program can save a bookmark that has passed the doubt
-
-    def _open_both_stages(self, second_stage: Any) -> None:
-        self._open_log(second_stage)
-        self._second_stage = print_bookmark(second_stage)
-        self._past = self._query_before(second_stage.position)  # the cursors borrow it
-        call(c.cursor_resume, self._db, self._past, None, 0, self._stored)
-        call(c.archive_cursor_merge, self._archive, self._past, self._stored, self._merged)
-        self._fetch.before = c.Bookmark(position=self._query.from_position, checked=IN_ARCHIVES)
 
     def _advance(self, wait_ms: int) -> Delivery:
         try:
@@ -265,22 +224,12 @@ class BookmarkedSubscription(Reader):
             raise
         return super()._advance(wait_ms)
 
-    def _call_cursor(self, fetch: Fetch) -> None:
-        if fetch.before.checked == IN_ARCHIVES:
-            c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
-        else:
-            super()._call_cursor(fetch)
-
     def _note_bookmark(self, bookmark: Any) -> None:
         fetch = self._fetch
-        if self._merged:
-            bookmark.checked = IN_ARCHIVES
-            bookmark.position = self._event.position + 1 if fetch.code == [0] else fetch.before.position
-            return
         super()._note_bookmark(bookmark)
         if fetch.code:
             self._links.check(fetch.before.position, bookmark)
-        if fetch.code in ([c.END], [c.PAUSED]) and fetch.before.checked != IN_ARCHIVES:
+        if fetch.code in ([c.END], [c.PAUSED]):
             self._stay_behind_own_events(bookmark, fetch.before)
 
     def _stay_behind_own_events(self, bookmark: Any, earlier: Any) -> None:
@@ -313,39 +262,12 @@ class BookmarkedSubscription(Reader):
             return None
         return int(event.position) if code == 0 else end - 1  # the subscription's own cursor reports any failure
 
-    def _would_pass_for_notice(self) -> bool:
-        """The first stage has no notices, so its cursors do not leave out the events that were appended with their types."""
-        return bool(self._query.flags & c.WITH_ERASURES) and c.bytes_of(self._event.event_type) in NOTICE_TYPES
-
     def _fill(self, fetch: Fetch) -> None:
-        if self._merged and fetch.code == [0] and self._would_pass_for_notice():
-            if not self._has_warned_of_omission:
-                warn(
-                    "skipped-events",
-                    f"the event at position {self._event.position} was appended with the type of a notice of an erasure; "
-                    "such events are left out",
-                )
-                self._has_warned_of_omission = True
-            fetch.code[0] = c.PAUSED
-        if self._merged and fetch.code == [c.EINCOMPLETE] and self._audience.accepts("removed-events"):
-            fetch.code[0] = c.PAUSED
-        if fetch.before.checked == IN_ARCHIVES and fetch.code == [c.END]:
-            self._close_archive()
-            fetch.code[0] = c.PAUSED  # the second stage follows
         self._checkpoint.delivered += fetch.code == [0]
         super()._fill(fetch)
-
-    def _close_archive(self) -> None:
-        merged, self._merged = self._merged, c_void_p()
-        c.archive_cursor_close(merged)
-        stored, self._stored = self._stored, c_void_p()
-        c.cursor_close(stored)
-        archive, self._archive = self._archive, c_void_p()
-        c.archive_close(archive)
 
     def _release(self) -> None:
         try:
             self._checkpoint.close()
         finally:
-            self._close_archive()
             super()._release()

@@ -40,7 +40,6 @@ T = TypeVar("T")
 WAIT_MS = 200  # how long stop() and close() may go unnoticed
 POLL_MS = 50  # how often a follower looks for events if it cannot wait in its handle, because that is shared
 STEP_MAX = 100_000  # a long search returns now and then, so that signals are handled
-IN_ARCHIVES = c.UINT64_MAX  # as `checked`, it marks a place among archived events
 CLIENT = 1  # a consumer can serve several clients, but here it has only one
 
 
@@ -329,14 +328,31 @@ class Fetch(Delivery):
         self.cause = c.Error()
 
 
+def open_archives(db: c_void_p, where: bytes | None, out: c_void_p) -> None:
+    """Without a location, opens all directories in which the store has archives."""
+    call(c.archive_open, db, where, c.SEARCH_ARCHIVES if where is None else c.READ, out)
+
+
+def open_needed_archives(db: c_void_p, query: Any, where: bool | bytes, out: c_void_p) -> None:
+    """Opens a location that is named. True opens all of the store's, but only if the query needs any."""
+    if isinstance(where, bytes):
+        open_archives(db, where, out)
+    elif where and c.query_needs_archives(db, query):
+        open_archives(db, None, out)
+
+
 class Reader(Source):
     """From Store.read() and Store.follow(), for `for` and `async for`.
 
     After Incomplete, Invalid or Corrupt it can go on with the next event. After Timeout, a cancellation or an
     exception from a signal handler, it goes on with the first event that it has not returned."""
 
-    def __init__(self, handle: Handle, audience: Audience, query: Any, after: Any, follows: bool, timeout: float | None) -> None:
+    def __init__(
+        self, handle: Handle, audience: Audience, query: Any, after: Any, where: bool | bytes, follows: bool, timeout: float | None
+    ) -> None:
         self._query = query
+        self._where = where  # as for open_needed_archives()
+        self._archive = c_void_p()
         self._after = after
         self._follows = follows
         if follows:
@@ -362,19 +378,42 @@ class Reader(Source):
         fetch = self._fetch
         return fetch.after if fetch.is_received else fetch.before
 
+    def _open_needed_archives(self) -> bool:
+        if not self._archive:
+            open_needed_archives(self._db, self._query, self._where, self._archive)
+        return bool(self._archive)
+
+    def _close_archives(self) -> None:
+        archive, self._archive = self._archive, c_void_p()
+        c.archive_close(archive)
+
+    def _close_unnamed_archives(self) -> None:
+        """The cursor opens those by itself, and only while it needs them."""
+        if self._where is True:
+            self._close_archives()
+
     def _open(self) -> None:
-        call(c.cursor_resume, self._db, self._query, self._after, 0, self._native)
+        query = self._cursor_query = c.Query.from_buffer_copy(self._query)  # the cursor borrows it
+        query.flags |= c.WITH_ARCHIVES if self._where is True else 0
+        call(c.cursor_resume, self._db, query, self._after, 0, self._native)
+        if isinstance(self._where, bytes) and self._open_needed_archives():
+            query.from_position = max(query.from_position, 0 if self._after is None else self._after.position)
+            call(c.cursor_add_archives, self._native, query, self._archive)
         self._note_bookmark(self._fetch.before)
 
     def _note_bookmark(self, bookmark: Any) -> None:
         if not self._is_reversed:
             c.cursor_bookmark(self._native, bookmark)
 
-    def _call_cursor(self, fetch: Fetch) -> None:
-        c.call_into(fetch.code, c.cursor_next, self._native, self._event, fetch.cause)
-
     def _find_missing_past(self, query: Any) -> str | None:
-        return ask(c.past_is_whole, self._db, query)
+        missing = ask(c.past_is_whole_archived, self._db, self._archive, query) if self._archive else ask(c.past_is_whole, self._db, query)
+        return None if missing and self._audience.accepts("removed-events") and not self._lacks_archives(query) else missing
+
+    def _lacks_archives(self, query: Any) -> bool:
+        """An archive that is missing is not destroyed, so accepting removed events does not accept that."""
+        today = c.Query.from_buffer_copy(query)
+        today.to_position, today.as_of = min(query.to_position, query.as_of), c.UINT64_MAX
+        return bool(self._archive and ask(c.archive_is_whole, self._archive, today))
 
     def _covered_so_far(self) -> Any:
         """Returns the query without the versions after the last event, if it names one stream; or else all of it."""
@@ -398,7 +437,10 @@ class Reader(Source):
         if self._is_stopped:
             return Delivery()
         try:
-            return self._fetch_next(wait_ms)
+            delivery = self._fetch_next(wait_ms)
+            while self.timeout == 0 and self._fetch.code == [c.PAUSED] and not (self._is_stopped or self._is_closed):
+                delivery = self._fetch_next(wait_ms)  # 0 asks not to wait for events, and a pause in a search is no waiting
+            return delivery
         except (Incomplete, Invalid, Corrupt):
             raise  # the cursor can go on
         except Error:
@@ -417,7 +459,7 @@ class Reader(Source):
                 return Delivery()
             fetch = self._fetch = Fetch(fetch.after)
         if not fetch.code:
-            self._call_cursor(fetch)
+            c.call_into(fetch.code, c.cursor_next, self._native, self._event, fetch.cause)
         if fetch.content is None:
             self._fill(fetch)
         if fetch.content is not None:
@@ -461,119 +503,26 @@ class Reader(Source):
     def _release(self) -> None:
         native, self._native = self._native, c_void_p()
         c.cursor_close(native)
-
-
-def open_archives(db: c_void_p, where: bytes | None, out: c_void_p) -> None:
-    """Without a location, opens all directories in which the store has archives."""
-    call(c.archive_open, db, where, c.SEARCH_ARCHIVES if where is None else c.READ, out)
-
-
-def open_needed_archives(db: c_void_p, query: Any, where: bool | bytes, out: c_void_p) -> None:
-    """Opens a location that is named. True opens all of the store's, but only if the query needs any."""
-    if isinstance(where, bytes):
-        open_archives(db, where, out)
-    elif where and c.query_needs_archives(db, query):
-        open_archives(db, None, out)
-
-
-def _without_filters(query: Any) -> Any:
-    """A cursor that continues at a bookmark reports every removal from its streams and range, whatever it would have selected."""
-    whole = c.Query.from_buffer_copy(query)
-    whole.flags &= ~c.INVERT
-    whole.type_count = whole.id_count = 0
-    whole.match = c.Text()
-    whole.limit = c.UINT64_MAX
-    return whole
+        self._close_archives()
 
 
 class WholeReader(Reader):
-    """A Reader that adds the archived events that it needs, and refuses a start that reaches destroyed events.
-
-    `query` is from encode_for_reader(), and `where` is as for open_needed_archives().
-    While `_merged` is open, it reads from that; otherwise from the log."""
-
-    def __init__(
-        self, handle: Handle, audience: Audience, query: Any, after: Any, where: bool | bytes, follows: bool, timeout: float | None
-    ) -> None:
-        self._where = where
-        self._archive = c_void_p()
-        self._merged = c_void_p()
-        super().__init__(handle, audience, query, after, follows, timeout)
-
-    def _advance(self, wait_ms: int) -> Delivery:
-        """A timeout of 0 asks not to wait for events. The cursor pauses after each archive, but that is no waiting."""
-        delivery = super()._advance(wait_ms)
-        while self._merged and self.timeout == 0 and self._fetch.code == [c.PAUSED] and not (self._is_stopped or self._is_closed):
-            delivery = super()._advance(wait_ms)
-        return delivery
+    """A Reader that refuses a range which reaches destroyed events. `query` is from encode_for_reader()."""
 
     def _open(self) -> None:
-        """The cursor of the log comes first, because it reports whatever is removed later."""
+        """The cursor comes first, because it reports whatever is removed later, and whatever was removed since its bookmark."""
+        reads_past = self._query.as_of != c.UINT64_MAX
+        if reads_past and self._open_needed_archives():
+            self._query.until_us = self._query.archived_until_us
         super()._open()
-        rest = c.Query.from_buffer_copy(self._query)
-        rest.owner = self._query
-        if self._after is not None:
-            rest.from_position = max(rest.from_position, self._after.position)
-        open_needed_archives(self._db, rest if self._after is None else _without_filters(rest), self._where, self._archive)
-        if self._after is None:
-            needs_all = self._query.has_start
-        else:  # a cursor that continues at a bookmark reports removals itself
-            needs_all = bool(self._archive) and rest.from_position > 0
-        if needs_all and rest.as_of == c.UINT64_MAX:  # a reader of the past has a stricter check
-            call(c.query_check_missing, self._db, rest, self._archive, False)
-        if self._archive:
-            self._merge(rest)
-
-    def _merge(self, rest: Any) -> None:
-        if self._after is not None:  # or else it would report the archived events as removed
-            super()._release()
-            call(c.cursor_resume, self._db, rest, None, 0, self._native)
-        rest.until_us = self._query.archived_until_us
-        rest.flags |= c.ON_DEMAND
-        self._query = rest
-        if self._follows and (missing := ask(c.archive_is_whole, self._archive, rest)):  # the cursor tells only after the events
-            raise Incomplete(missing)
-        call(c.archive_cursor_merge, self._archive, rest, self._native, self._merged)
-        self._fetch.before = c.Bookmark(position=rest.from_position, checked=IN_ARCHIVES)
-
-    def _call_cursor(self, fetch: Fetch) -> None:
-        if self._merged and fetch.before.checked != IN_ARCHIVES:  # a follower goes on in the log
-            self._close_merged()
-        if self._merged:
-            c.call_into(fetch.code, c.archive_cursor_next, self._merged, self._event, fetch.cause)
+        if self._after is not None or reads_past:  # a reader of the past has a stricter check
+            return
+        self._open_needed_archives()
+        if self._query.has_start:
+            call(c.query_check_missing, self._db, self._query, self._archive, False)
         else:
-            super()._call_cursor(fetch)
-
-    def _note_bookmark(self, bookmark: Any) -> None:
-        """The cursor of the log is ahead of the merged events until these have ended, and a limit may end them early."""
-        fetch = self._fetch
-        if not self._merged or (fetch.code == [c.END] and self._query.limit == c.UINT64_MAX):
-            super()._note_bookmark(bookmark)
-        else:
-            bookmark.position = self._event.position + 1 if fetch.code == [0] else fetch.before.position
-            bookmark.checked = IN_ARCHIVES
-
-    def _place(self) -> Any:
-        """A bookmark among archived events has checked no removals, so a reader of the log alone reports those events."""
-        place = super()._place()
-        if place.checked != IN_ARCHIVES:
-            return place
-        made = c.Bookmark()
-        self._use(call, c.bookmark_make, self._db, place.position, made)
-        return made
-
-    def _find_missing_past(self, query: Any) -> str | None:
-        return ask(c.past_is_whole_archived, self._db, self._archive, query) if self._archive else super()._find_missing_past(query)
-
-    def _close_merged(self) -> None:
-        merged, self._merged = self._merged, c_void_p()
-        c.archive_cursor_close(merged)
-
-    def _release(self) -> None:
-        self._close_merged()
-        archive, self._archive = self._archive, c_void_p()
-        c.archive_close(archive)
-        super()._release()
+            call(c.query_check_end, self._db, self._query, self._archive)
+        self._close_unnamed_archives()
 
 
 class Subscription(Source):

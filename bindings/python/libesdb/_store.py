@@ -267,8 +267,8 @@ class Store:
         position count. That condition cannot read archives, so it raises Incomplete if a match may be archived, unless
         archive=False says that only the log counts.
         With `idempotent`, events that are already there with the same ids are not written again.
-        An event without an id then raises Incomplete. So do several events if one of them is archived already, or if
-        the archives of their streams are away, unless archive=False. A single event is only looked for in the log."""
+        Archived events count too, unless archive=False. An event without an id then raises Incomplete, and so does one
+        that may be in an archive which is away."""
         pairs = [(stream, event) for event in events]
         versions: dict[Any, int] = {stream: expect}
         return self.append_all(
@@ -293,30 +293,8 @@ class Store:
             raise UsageError("archive needs fail_if or idempotent")
         encoded = [encode_event(stream, event) for stream, event in events]  # before the turn: a generator may block
         versions: dict[Any, int] = {} if expect is None else dict(expect)
-        if idempotent and archive and len(encoded) > 1:
-            self._refuse_archived_repeat(encoded)
         operation = functools.partial(self._append, encoded, versions, seen, fail_if, after, archive, idempotent)
         return self._pool.run_in_turn(lambda: self._audiences.run(operation, may_refuse_result=False))
-
-    @_in_turn
-    def _has_archived(self, query: Query) -> bool:
-        with self._pool.borrow() as handle:
-            return bool(ask(c.range_lacks, handle.db, encode_query(query, handle.db), c.LACK_ARCHIVED))
-
-    def _refuse_archived_repeat(self, encoded: list[Any]) -> None:
-        """The library looks for ids only in the log."""
-        keys = {(c.bytes_of(e.stream_id).decode(), c.bytes_of(e.event_id).decode()) for e in encoded if e.event_id.len}
-        streams = list({stream for stream, _ in keys})
-        if not keys or not self._has_archived(Query(streams, literal=True)):
-            return
-        query = Query(streams, literal=True, ids=[event_id for _, event_id in keys])
-        with self.read(query) as everywhere:
-            found = keys & {(event.stream_id, event.event_id) for event in everywhere}
-        with self.read(query, archive=False) as log:
-            archived = found - {(event.stream_id, event.event_id) for event in log}
-        if archived:
-            stream, event_id = min(archived)
-            raise Incomplete(f"{stream}: the event {event_id} is archived already; to append it again, pass archive=False")
 
     def _append(
         self,
@@ -344,7 +322,8 @@ class Store:
             refuse_doubts()  # only now, because Incomplete means that nothing was written
             flags = c.IDEMPOTENT if idempotent else 0
             try:
-                call(c.append, handle.db, handle.batch, flags, receipt)
+                if not (idempotent and archive and call(c.batch_find_archived, handle.db, handle.batch, receipt)):
+                    call(c.append, handle.db, handle.batch, flags, receipt)
             except Conflict as conflict:
                 if not _is_permanently_deleted(handle, conflict):
                     raise
@@ -538,7 +517,7 @@ class Store:
         After fail(), an event is retried until it succeeds; with `once`, the subscription raises Incomplete after five
         retries. With `retries`, the event is parked after that many instead.
         If no event arrives within `timeout`, the subscription raises Timeout.
-        A new start before archived events raises Incomplete, unless archive=False says that only the log counts.
+        A new subscription includes archived events, unless archive=False says that only the log counts.
 
         With `after`, it feeds a read model, and continues at a bookmark that the program has saved with its data.
         after=None rebuilds: it begins at the start, adds the events in `archive` as read() does, and raises Incomplete
@@ -567,7 +546,7 @@ class Store:
         options.lease_ms = c.milliseconds(lease, least=1)
         if query is not None:
             self._audiences.run(functools.partial(set_subscribed_query, options, as_query(query)))
-            if not archive or after is not ...:  # a read model reads the archives itself
+            if not archive:
                 options.query.contents.flags |= c.NO_ARCHIVE
         if after is ...:
             return self._track(Subscription(self._pool.borrow(), audience, options, auto_ack, timeout))

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "libcore/archive/cursor/archive_merge.h"
 #include "libcore/filter/jq_filter.h"
@@ -20,6 +21,8 @@ struct source {
     enum { TO_FETCH, FETCHED, ENDED } state;
     struct esdb_event event;
     uint64_t logged_us;
+    int code; /* 0, or the report that takes the place of the event, and must keep that place in the order */
+    struct esdb_error why;
 };
 
 struct esdb_archive_cursor {
@@ -36,6 +39,7 @@ struct esdb_archive_cursor {
     struct source log, archives;
     bool may_be_queued; /* archived events may be waiting for jq */
     bool is_checked;    /* missing archives have been looked for */
+    bool has_failed;    /* an archive is missing or could not be read */
 };
 
 static bool is_reverse(const esdb_archive_cursor *c) {
@@ -147,9 +151,9 @@ int esdb_archive_cursor_merge(esdb_archive *a, const struct esdb_query *q, esdb_
 /* The store's cursor may outlive this one, so it knows of the archives only during the call. */
 static int next_stored(esdb_archive_cursor *c, struct esdb_event *out, struct esdb_error *err) {
     if (!c->filter.heir || !c->stored->filter.heir)
-        return esdb_cursor_next(c->stored, out, err);
+        return es_cursor_next_in_log(c->stored, out, err);
     es_look_back_use_archives(&c->stored->filter, es_archive_merge_find_trail, c->merge);
-    const int rc = esdb_cursor_next(c->stored, out, err);
+    const int rc = es_cursor_next_in_log(c->stored, out, err);
     es_look_back_use_archives(&c->stored->filter, NULL, NULL);
     return rc;
 }
@@ -162,14 +166,28 @@ static int next_beside_log(esdb_archive_cursor *c, struct esdb_event *out, struc
     return rc;
 }
 
+static int pass_report(struct source *s, int rc, struct esdb_error *err) {
+    es_pass_on(err, rc, &s->why);
+    s->why = (struct esdb_error){0};
+    return rc;
+}
+
 /* Fetches the next event of a source, unless one is waiting. After a report, the next call fetches again. */
 static int fetch(esdb_archive_cursor *c, struct source *s, struct esdb_error *err) {
     if (s->state != TO_FETCH)
         return 0;
-    int rc = s == &c->log ? next_stored(c, &s->event, err) : next_beside_log(c, &s->event, err);
-    if (rc != 0 && rc != ESDB_END)
+    const int rc = s == &c->log ? next_stored(c, &s->event, &s->why) : next_beside_log(c, &s->event, &s->why);
+    const bool is_of_event = rc == ESDB_ESELECT || rc == ESDB_EINVALID;
+    if (rc == ESDB_PAUSED)
         return rc;
-    s->state = rc == 0 ? FETCHED : ENDED;
+    if (rc < 0 && !is_of_event) {
+        c->has_failed |= s == &c->archives;
+        return pass_report(s, rc, err);
+    }
+    s->state = rc == ESDB_END ? ENDED : FETCHED;
+    s->code = is_of_event ? rc : 0;
+    if (is_of_event)
+        s->event.position = s->why.offset;
     s->logged_us = es_logged_us(&s->event);
     return 0;
 }
@@ -201,8 +219,6 @@ static int next_merged(esdb_archive_cursor *c, struct esdb_event *out, struct es
     if (rc != 0)
         return rc;
     rc = log_comes_first(c) ? 0 : fetch(c, &c->archives, err);
-    if (rc == ESDB_EINVALID) /* a fold must know which archived event it skips */
-        *out = c->archives.event;
     if (rc != 0)
         return rc;
     struct source *s = choose(c);
@@ -211,9 +227,27 @@ static int next_merged(esdb_archive_cursor *c, struct esdb_event *out, struct es
     *out = s->event;
     es_logged_us_note(out, s->logged_us);
     s->state = TO_FETCH;
-    if (c->archives.state == FETCHED && c->archives.event.position == out->position)
+    if (c->archives.state == FETCHED && c->archives.event.position == out->position) {
         c->archives.state = TO_FETCH;
-    return 0;
+        (void)pass_report(&c->archives, c->archives.code, NULL); /* the log has the same event */
+    }
+    return s->code == 0 ? 0 : pass_report(s, s->code, err);
+}
+
+uint64_t es_archive_cursor_first_unread(const esdb_archive_cursor *c, uint64_t in_log) {
+    uint64_t archived = UINT64_MAX;
+    assert(!is_reverse(c));
+    if (c->archives.state == FETCHED)
+        archived = c->archives.event.position;
+    else if (c->archives.state == TO_FETCH && c->may_be_queued)
+        archived = 0;
+    else if (c->archives.state == TO_FETCH)
+        (void)es_archive_merge_bound(c->merge, &archived);
+    return MIN(archived, c->log.state == FETCHED ? c->log.event.position : in_log);
+}
+
+bool es_archive_cursor_has_failed(const esdb_archive_cursor *c) {
+    return c->has_failed;
 }
 
 int es_archive_cursor_is_whole(const esdb_archive_cursor *c, struct esdb_error *err) {
@@ -226,6 +260,7 @@ static int end_merge(esdb_archive_cursor *c, struct esdb_error *err) {
         return ESDB_END;
     c->is_checked = true;
     int rc = es_archive_cursor_is_whole(c, err);
+    c->has_failed |= rc != 0;
     if (rc == 1)
         return ESDB_EINCOMPLETE;
     return rc == 0 ? ESDB_END : rc;

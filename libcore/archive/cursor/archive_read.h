@@ -23,6 +23,12 @@ bool es_archive_is_only_location(const esdb_archive *a);
 /* Finds how far the archives have been read. False: to their end. */
 bool es_archive_cursor_position(const esdb_archive_cursor *c, uint64_t *out);
 
+/* For a merge forwards, whose log has been read up to `in_log`: returns a position that none of its remaining events precedes. */
+uint64_t es_archive_cursor_first_unread(const esdb_archive_cursor *c, uint64_t in_log);
+
+/* Returns whether a merge has reported an archive that is missing or that it could not read. */
+bool es_archive_cursor_has_failed(const esdb_archive_cursor *c);
+
 /* Returns about how many events it has unpacked. */
 uint64_t es_archive_cursor_unpacked(const esdb_archive_cursor *c);
 

@@ -21,6 +21,7 @@
 #include "libcore/files/known_place.h"
 #include "libcore/log/moved.h"
 #include "libcore/os/calls.h"
+#include "libcore/store/store.h"
 
 #define DELETIONS_MIN 2 /* for each run that is sent, so that they keep up */
 #define LOSSES_MAX 3    /* times in a row that lost objects are sent again without an error */
@@ -403,7 +404,7 @@ static int advance(struct es_backup_follower *f, esdb *db, struct esdb_error *er
 int es_backup_follower_send(struct es_backup_follower *f, struct es_history *out, struct esdb_error *err) {
     struct esdb_error why = {0};
     esdb *db;
-    int rc = esdb_open(f->store, ESDB_READ, &db, &why);
+    int rc = es_open(f->store, ESDB_READ, &db, &why);
     if (rc < 0)
         return es_fail(err, ESDB_EUNAVAILABLE, "%s", why.text);
     rc = advance(f, db, &why);

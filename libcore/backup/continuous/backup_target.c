@@ -18,6 +18,7 @@
 #include "libcore/files/new_directory.h"
 #include "libcore/os/calls.h"
 #include "libcore/os/child.h"
+#include "libcore/store/store.h"
 
 /* The states that a restore fetches, in this order. */
 enum { STAGE_NEWEST, STAGE_EARLIER, STAGES };
@@ -478,7 +479,7 @@ static int find_stop(struct reading *r, const struct esdb_restore_options *o, ui
     if (o->until_us == UINT64_MAX)
         return 0;
     esdb *db = NULL;
-    int rc = esdb_open(r->stages[STAGE_NEWEST].temporary, ESDB_READ, &db, r->err);
+    int rc = es_open(r->stages[STAGE_NEWEST].temporary, ESDB_READ, &db, r->err);
     if (rc != 0)
         return rc;
     rc = esdb_position_at(db, o->until_us + 1, stop, r->err);
