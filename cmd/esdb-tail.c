@@ -9,6 +9,7 @@
 #include "cmd/select/consistency.h"
 #include "cmd/select/link_option.h"
 #include "cmd/tail/tail.h"
+#include "libcore/ops/scanning.h"
 #include "libcore/options/tools.h"
 
 #define HEARTBEAT_MS 10000
@@ -279,6 +280,8 @@ int main(int argc, char **argv) {
         (status = cmd_open_store(t.name && !t.o.is_dry_run ? ESDB_APPEND : ESDB_READ, &db)) != 0)
         return cmd_finish(status);
     t.db = db;
+    if (db && !cmd_is_served()) /* servers have their own */
+        es_use_threads_for_all_archives(db);
     if (db && cmd_tail_follows(&t))
         esdb_set_lock_timeout(db, cmd_first_timeout_ms());
     if (db)

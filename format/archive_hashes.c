@@ -1,5 +1,7 @@
 #include "format/archive_hashes.h"
 
+#include <sys/param.h>
+
 #include "format/bytes.h"
 #include "format/checksum.h"
 
@@ -19,15 +21,20 @@ void fmt_archive_hashes_encode(uint64_t key, uint64_t stamp, const uint32_t *has
     fmt_put64(out, fmt_checksum(out + KEY, fmt_archive_hashes_size(count) - KEY));
 }
 
-bool fmt_archive_hashes_decode(const unsigned char *bytes, size_t len, struct fmt_archive_hashes *out) {
-    if (len < HASHES)
+bool fmt_archive_hashes_peek(const unsigned char *bytes, size_t len, struct fmt_archive_hashes *out) {
+    if (len < HASHES || fmt_get32(bytes + COUNT) > (len - HASHES) / sizeof(uint32_t))
         return false;
-    const uint32_t count = fmt_get32(bytes + COUNT);
-    if (count > (len - HASHES) / sizeof(uint32_t) ||
-        fmt_get64(bytes) != fmt_checksum(bytes + KEY, fmt_archive_hashes_size(count) - KEY))
-        return false;
-    *out = (struct fmt_archive_hashes){fmt_get64(bytes + KEY), fmt_get64(bytes + STAMP), count, bytes};
+    *out =
+        (struct fmt_archive_hashes){fmt_get64(bytes + KEY), fmt_get64(bytes + STAMP), fmt_get32(bytes + COUNT), bytes};
     return true;
+}
+
+static bool is_whole(const struct fmt_archive_hashes *r) {
+    return fmt_get64(r->bytes) == fmt_checksum(r->bytes + KEY, fmt_archive_hashes_size(r->count) - KEY);
+}
+
+bool fmt_archive_hashes_decode(const unsigned char *bytes, size_t len, struct fmt_archive_hashes *out) {
+    return fmt_archive_hashes_peek(bytes, len, out) && is_whole(out);
 }
 
 static uint32_t hash_at(const struct fmt_archive_hashes *r, size_t nth) {
@@ -50,4 +57,28 @@ bool fmt_archive_hashes_have_any(const struct fmt_archive_hashes *r, const uint3
         }
     }
     return false;
+}
+
+/* Hashes are spread evenly, so neighbours are never this many times as far apart as usual, unless a page was lost or garbled. */
+#define GAP_FACTOR 64
+
+static bool lies_between_neighbours(const struct fmt_archive_hashes *r, uint32_t hash) {
+    int64_t below = -1, above = INT64_C(1) << 32;
+    const size_t expected = (uint64_t)hash * r->count >> 32, margin = 4096 + r->count / 512; /* to touch few pages */
+    for (size_t first = expected - MIN(expected, margin), end = MIN(expected + margin, r->count); first < end;) {
+        const size_t middle = first + (end - first) / 2;
+        if (hash_at(r, middle) < hash)
+            below = hash_at(r, middle), first = middle + 1;
+        else
+            above = hash_at(r, middle), end = middle;
+    }
+    return above != hash && above - below <= (INT64_C(1) << 32) / r->count * GAP_FACTOR;
+}
+
+bool fmt_archive_hashes_lack_all(const struct fmt_archive_hashes *r, const uint32_t *wanted, size_t count) {
+    if (count >= r->count / 4096)
+        return is_whole(r) && !fmt_archive_hashes_have_any(r, wanted, count);
+    while (count > 0 && lies_between_neighbours(r, wanted[count - 1]))
+        count--;
+    return count == 0;
 }

@@ -109,7 +109,10 @@ static int begin(struct sql_cursor *c, struct esdb_error *err) {
     s->since_position = after ? after->position : 0;
     struct esdb_query unread = s->query;
     unread.from_position = MAX(unread.from_position, s->since_position);
-    if (sql_range_needs_archives(c, &unread))
+    struct esdb_query watched = unread;
+    if (after) /* a cursor reports every removal since its bookmark, whatever it would have selected */
+        watched.type_count = watched.id_count = 0;
+    if (sql_range_needs_archives(c, &watched))
         s->query.flags |= ESDB_WITH_ARCHIVES;
     if (has_only_end(c) && (rc = esdb_query_check_end(c->db, &unread, NULL, err)) != 0)
         return rc;

@@ -185,6 +185,8 @@ static int show(esdb *db, const struct link_request *r, struct esdb_text name, b
                                &err);
     else if (rc == 0 && (rc = find_lag(l, &lag, &err)) == 0)
         print_link(l, r, &lag);
+    if (rc == ESDB_EMISSING) /* only the lag is unknown */
+        print_link(l, r, NULL);
     esdb_link_close(l);
     return cmd_report(rc, &err);
 }

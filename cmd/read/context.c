@@ -10,6 +10,7 @@
 #include "format/checksum.h"
 #include "format/limits.h"
 #include "libcore/base/error.h"
+#include "libcore/base/number.h"
 #include "libcore/filter/event_copy.h"
 #include "libcore/filter/log_time.h"
 #include "libcore/filter/native/logged_us.h"
@@ -23,17 +24,30 @@
 #define GAP_MAX 256u
 #define GAP_MAX_WITH_ARCHIVES 65536u
 
-/* Matches of one stream, and the cursor over their range. */
-struct batch {
-    esdb_cursor *cursor; /* NULL: the batch is done */
+/* Likewise, streams share a cursor with archives while all their matches lie within so many versions. */
+#define SHARED_VERSIONS_MAX 4096u
+#define PARTS_MAX 1024u
+
+/* The matches of one stream in a batch. The range does not overlap that of the stream's part before it. */
+struct part {
+    uint64_t hash; /* of its name; it comes first, for es_by_number() */
     char name[FMT_STREAM_ID_MAX];
-    struct esdb_text stream;      /* in `name` */
-    uint64_t versions[BATCH_MAX]; /* ascending */
+    size_t first, end;                  /* its matches among the batch's versions */
+    size_t next;                        /* the first of them that the cursor has not passed */
+    uint64_t from_version, end_version; /* the end is exclusive */
+    uint64_t logged_us;                 /* the last time that the cursor has met; 0: none */
+    struct es_buffer untimed;           /* copies of the context that it has met before any time */
+};
+
+/* Matches, and the cursor over their ranges. */
+struct batch {
+    esdb_cursor *cursor;          /* NULL: the batch is done */
+    uint64_t versions[BATCH_MAX]; /* ascending in each part */
     size_t count;
-    size_t next;              /* the first match that the cursor has not passed */
-    uint64_t end_version;     /* of its range, exclusive */
-    uint64_t logged_us;       /* the last time that the cursor has met; 0: none */
-    struct es_buffer untimed; /* copies of the context that it has met before any time */
+    struct part parts[PARTS_MAX];        /* by ascending hash */
+    struct esdb_text streams[PARTS_MAX]; /* in the parts */
+    size_t part_count;
+    uint64_t lowest, highest; /* of the versions */
 };
 
 struct cmd_context {
@@ -96,7 +110,8 @@ void cmd_context_close(struct cmd_context *c) {
     if (!c)
         return;
     esdb_cursor_close(c->batch.cursor);
-    es_buffer_release(&c->batch.untimed);
+    for (size_t i = 0; i < c->batch.part_count; i++)
+        es_buffer_release(&c->batch.parts[i].untimed);
     cmd_timeline_release(&c->events);
     es_sorter_close(c->places);
     free(c);
@@ -118,83 +133,115 @@ int cmd_context_add(struct cmd_context *c, const struct esdb_event *e, bool is_n
 
 /* ---- batches ---- */
 
-/* Takes the next matches from `places`. The range ends before the next match of the stream, whose own context covers the rest. */
-static int fill_batch(struct cmd_context *c, struct esdb_error *err) {
+/* Returns whether the match can join a batch that has others. */
+static bool fits(const struct cmd_context *c, struct es_sort_key match) {
+    const struct batch *b = &c->batch;
     const uint64_t gap_max = c->has_archives ? GAP_MAX_WITH_ARCHIVES : GAP_MAX;
-    const uint64_t distance_max = c->request->after + gap_max + c->request->before;
+    const bool is_same_stream = match.major == b->parts[b->part_count - 1].hash;
+
+    if (b->count == BATCH_MAX)
+        return false;
+    if (is_same_stream && b->part_count == 1)
+        return match.minor - b->highest <= c->request->after + gap_max + c->request->before;
+    return c->has_archives && (is_same_stream || b->part_count < PARTS_MAX) &&
+           MAX(b->highest, match.minor) - MIN(b->lowest, match.minor) <= SHARED_VERSIONS_MAX;
+}
+
+static void add_match(struct cmd_context *c, struct es_sort_key match, struct esdb_text stream) {
+    struct batch *b = &c->batch;
+
+    if (b->part_count == 0 || match.major != b->parts[b->part_count - 1].hash) {
+        struct part *added = &b->parts[b->part_count];
+
+        assert(stream.len <= sizeof added->name);
+        *added = (struct part){.hash = match.major,
+                               .first = b->count,
+                               .next = b->count,
+                               .from_version = match.minor - MIN(match.minor, c->request->before)};
+        b->streams[b->part_count++] = (struct esdb_text){memcpy(added->name, stream.at, stream.len), stream.len};
+    }
+    b->versions[b->count++] = match.minor;
+    b->lowest = MIN(b->lowest, match.minor);
+    b->highest = MAX(b->highest, match.minor);
+    b->parts[b->part_count - 1].end = b->count;
+    b->parts[b->part_count - 1].end_version = match.minor + 1 + c->request->after;
+}
+
+/* Takes the next matches from `places`. A range ends before the next match of its stream, whose own context covers the rest. */
+static int fill_batch(struct cmd_context *c, struct esdb_error *err) {
     struct batch *b = &c->batch;
     int rc = 0;
 
-    for (b->count = 0; rc == 0 && es_sorter_left(c->places) > 0; rc = es_sorter_remove(c->places, err)) {
-        struct es_sort_key key;
+    for (; rc == 0 && es_sorter_left(c->places) > 0; rc = es_sorter_remove(c->places, err)) {
+        struct es_sort_key match;
         struct esdb_text stream;
 
-        if ((rc = es_sorter_first(c->places, &key, &stream, err)) != 0)
+        if ((rc = es_sorter_first(c->places, &match, &stream, err)) != 0)
             return rc;
+        if (b->count > 0 && !fits(c, match)) {
+            struct part *last = &b->parts[b->part_count - 1];
 
-        const bool is_same_stream = fmt_text_equal(stream, b->stream);
-        const uint64_t version = key.minor;
-
-        if (b->count > 0 && !is_same_stream)
-            return 0;
-        if (b->count > 0 && (b->count == BATCH_MAX || version - b->versions[b->count - 1] > distance_max)) {
-            b->end_version = MIN(b->end_version, version);
+            if (match.major == last->hash)
+                last->end_version = MIN(last->end_version, match.minor);
             return 0;
         }
-        assert(stream.len <= sizeof b->name);
-        if (!is_same_stream)
-            b->stream = (struct esdb_text){memcpy(b->name, stream.at, stream.len), stream.len};
-        b->versions[b->count++] = version;
-        b->end_version = version + 1 + c->request->after;
+        add_match(c, match, stream);
     }
     return rc;
 }
 
-/* Its range does not overlap that of the batch before it. */
 static int begin_batch(struct cmd_context *c, struct esdb_error *err) {
     struct batch *b = &c->batch;
-    const uint64_t earlier_stream = hash_of(b->stream), earlier_end = b->end_version;
+    const struct part *last = &b->parts[MAX(b->part_count, 1) - 1];
+    const uint64_t earlier_stream = last->hash, earlier_end = last->end_version;
     struct esdb_query q = c->request->around;
-    int rc = fill_batch(c, err);
+    uint64_t from = UINT64_MAX, end = 0;
+
+    while (b->part_count > 0)
+        es_buffer_release(&b->parts[--b->part_count].untimed);
+    b->count = b->highest = 0;
+    b->lowest = UINT64_MAX;
+
+    const int rc = fill_batch(c, err);
 
     if (rc != 0)
         return rc;
-    q.streams = &b->stream;
-    q.stream_count = 1;
-    q.from_version = MAX(q.from_version, b->versions[0] - MIN(b->versions[0], c->request->before));
-    q.to_version = MIN(q.to_version, b->end_version - 1);
-    if (hash_of(b->stream) == earlier_stream)
-        q.from_version = MAX(q.from_version, earlier_end);
-    b->next = 0;
-    b->logged_us = 0;
-    es_buffer_clear(&b->untimed);
+    if (b->parts[0].hash == earlier_stream)
+        b->parts[0].from_version = MAX(b->parts[0].from_version, earlier_end);
+    for (size_t i = 0; i < b->part_count; i++) {
+        from = MIN(from, b->parts[i].from_version);
+        end = MAX(end, b->parts[i].end_version);
+    }
+    q.streams = b->streams;
+    q.stream_count = b->part_count;
+    q.from_version = MAX(q.from_version, from);
+    q.to_version = MIN(q.to_version, end - 1);
     return esdb_cursor_resume(c->db, &q, NULL, ESDB_IGNORE_FAILED_SELECT, &b->cursor, err);
 }
 
-/* Call it for the versions of a batch in ascending order. */
-static bool is_context(struct cmd_context *c, uint64_t version) {
-    struct batch *b = &c->batch;
+/* Call it for the versions of a part in ascending order. */
+static bool is_context(const struct cmd_context *c, struct part *p, uint64_t version) {
+    const uint64_t *versions = c->batch.versions;
 
-    while (b->next < b->count && b->versions[b->next] < version)
-        b->next++;
-    if (b->next < b->count && b->versions[b->next] - version <= c->request->before)
-        return b->versions[b->next] != version;
-    return b->next > 0 && version - b->versions[b->next - 1] <= c->request->after;
+    while (p->next < p->end && versions[p->next] < version)
+        p->next++;
+    if (p->next < p->end && versions[p->next] - version <= c->request->before)
+        return versions[p->next] != version;
+    return p->next > p->first && version - versions[p->next - 1] <= c->request->after;
 }
 
-static int add_untimed(struct cmd_context *c, struct esdb_error *err) {
-    struct batch *b = &c->batch;
-    const struct esdb_text copies = es_buffer_text(&b->untimed);
+static int add_untimed(struct cmd_context *c, struct part *p, struct esdb_error *err) {
+    const struct esdb_text copies = es_buffer_text(&p->untimed);
     int rc = 0;
 
     for (size_t done = 0; rc == 0 && done < copies.len;) {
         struct esdb_event e;
 
         done = (size_t)(es_event_restore(copies.at + done, &e) - copies.at);
-        es_logged_us_note(&e, b->logged_us);
+        es_logged_us_note(&e, p->logged_us);
         rc = cmd_timeline_add(&c->events, &e, true, err);
     }
-    es_buffer_clear(&b->untimed);
+    es_buffer_clear(&p->untimed);
     return rc;
 }
 
@@ -202,23 +249,28 @@ static int add_untimed(struct cmd_context *c, struct esdb_error *err) {
  * that has one, or else waits for the first. */
 static int take_event(struct cmd_context *c, const struct esdb_event *e, struct esdb_error *err) {
     struct batch *b = &c->batch;
+    const uint64_t hash = hash_of(e->stream_id);
+    struct part *p = bsearch(&hash, b->parts, b->part_count, sizeof *p, es_by_number);
 
+    assert(p);
+    if (e->version < p->from_version || e->version >= p->end_version)
+        return 0;
     if (c->events.order.by_time) {
         if (es_logged_us(e) > 0)
-            b->logged_us = es_logged_us(e);
-        if (b->logged_us == 0) {
-            if (is_context(c, e->version))
-                es_event_save(e, &b->untimed);
-            return b->untimed.failed ? es_fail(err, -ENOMEM, PURPOSE) : 0;
+            p->logged_us = es_logged_us(e);
+        if (p->logged_us == 0) {
+            if (is_context(c, p, e->version))
+                es_event_save(e, &p->untimed);
+            return p->untimed.failed ? es_fail(err, -ENOMEM, PURPOSE) : 0;
         }
 
-        const int rc = add_untimed(c, err);
+        const int rc = add_untimed(c, p, err);
 
         if (rc != 0)
             return rc;
-        es_logged_us_note(e, b->logged_us);
+        es_logged_us_note(e, p->logged_us);
     }
-    return is_context(c, e->version) ? cmd_timeline_add(&c->events, e, true, err) : 0;
+    return is_context(c, p, e->version) ? cmd_timeline_add(&c->events, e, true, err) : 0;
 }
 
 /* After an error that a cursor can continue from, so can this. */

@@ -234,7 +234,7 @@ static int put_event(struct es_buffer *b, esdb *db, uint64_t position, bool is_n
     int rc;
 
     esdb_query_init(&q);
-    q.flags = ESDB_ALL | (is_notice ? ESDB_WITH_ERASURES : ESDB_WITH_SYSTEM);
+    q.flags = ESDB_ALL | (is_notice ? ESDB_WITH_ERASURES : ESDB_WITH_SYSTEM | ESDB_WITH_ARCHIVES);
     q.from_position = q.to_position = position;
     if ((rc = esdb_cursor_resume(db, &q, NULL, 0, &cursor, err)) != 0)
         return rc;

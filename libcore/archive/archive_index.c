@@ -215,7 +215,8 @@ static struct fmt_archive_hashes *find_record(const struct es_archive_search *s,
     return NULL;
 }
 
-static void read_file(struct es_archive_search *s, const esdb *db, const char *name) {
+static void read_file(struct es_archive_search *s, const esdb *db, const char *name,
+                      typeof(fmt_archive_hashes_decode) *decode) {
     struct fmt_archive_hashes r;
     struct stat st;
     int fd = es_openat_stat(db->tables, name, O_RDONLY, 0, &st);
@@ -226,8 +227,7 @@ static void read_file(struct es_archive_search *s, const esdb *db, const char *n
     es_close(&fd);
 
     const unsigned char *bytes = s->map;
-    for (size_t at = 0; at < s->size && fmt_archive_hashes_decode(bytes + at, s->size - at, &r);
-         at += fmt_archive_hashes_size(r.count)) {
+    for (size_t at = 0; at < s->size && decode(bytes + at, s->size - at, &r); at += fmt_archive_hashes_size(r.count)) {
         s->valid_size += fmt_archive_hashes_size(r.count);
         struct fmt_archive_hashes *older = find_record(s, r.key);
         if (older)
@@ -303,7 +303,7 @@ static int load(struct es_archive_search *s, struct esdb_error *err) {
     int rc = es_archive_keys(s->a, add_key, &s->keys, err);
     if (rc < 0 || !name_file(s->a, name))
         return rc;
-    read_file(s, s->a->db, name);
+    read_file(s, s->a->db, name, fmt_archive_hashes_decode);
     s->seems_absent = !s->a->own && !lists_archives(s) && !was_emptied(s, name) && es_archive_is_noted(s->a) &&
                       !es_expiry_has_emptied(s->a);
     if (!s->seems_absent && size_of_listed(s) < s->size)
@@ -385,7 +385,7 @@ void es_archive_search_release(struct es_archive_search *s) {
         es_archive_index_prune(s->a);
 }
 
-bool es_archive_record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
+static bool record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
     size_t count;
     const uint32_t *wanted = hashes_of(set, &count);
     return r->stamp == NO_STAMP || set->failed || fmt_archive_hashes_have_any(r, wanted, count);
@@ -405,8 +405,7 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
     enum es_archive_owner owner;
     if (es_archive_load_own(s->a, key, take_event, &set, &m, &owner, NULL) == 0)
         add_record(s->a, key, may_rely_on(s->a, &m) ? stamp : NO_STAMP, &set, &record);
-    const bool matches =
-        !fmt_archive_hashes_decode(record.at, record.len, &r) || es_archive_record_matches(&s->wanted, &r);
+    const bool matches = !fmt_archive_hashes_decode(record.at, record.len, &r) || record_matches(&s->wanted, &r);
     es_archive_manifest_release(&m);
     es_buffer_release(&set);
     es_buffer_release(&record);
@@ -415,7 +414,7 @@ static bool index_and_match(const struct es_archive_search *s, const char *key, 
 
 bool es_archive_key_lacks(const struct es_archive_search *s, const char *key, const struct es_buffer *set) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    return r && r->count > 0 && !es_archive_record_matches(set, r);
+    return r && r->count > 0 && !record_matches(set, r);
 }
 
 bool es_archive_may_match(struct es_archive_search *s, const char *key) {
@@ -426,7 +425,7 @@ bool es_archive_may_match(struct es_archive_search *s, const char *key) {
         return true;
     const uint64_t stamp = stamp_of(s->a, key);
     const bool is_current = r && r->stamp == stamp;
-    if (is_current && !es_archive_record_matches(&s->wanted, r))
+    if (is_current && !record_matches(&s->wanted, r))
         return false;
     /* Behind a command, another node or an older esdb may have erased the event already. Its hashes must go then. */
     if (is_current && !s->a->command)
@@ -439,7 +438,7 @@ void es_archive_index_read(struct es_archive_search *s) {
     char name[ES_NAME_SIZE];
     es_hashes_sort(&s->wanted);
     if (name_file(s->a, name))
-        read_file(s, s->a->db, name);
+        read_file(s, s->a->db, name, fmt_archive_hashes_decode);
 }
 
 bool es_archive_index_knows(const struct es_archive_search *s, const char *key) {
@@ -449,7 +448,7 @@ bool es_archive_index_knows(const struct es_archive_search *s, const char *key) 
 
 bool es_archive_index_excludes(const struct es_archive_search *s, const char *key) {
     const struct fmt_archive_hashes *r = find_record(s, hash_of(fmt_text(key)));
-    return r && r->stamp == stamp_of(s->a, key) && !es_archive_record_matches(&s->wanted, r);
+    return r && r->stamp == stamp_of(s->a, key) && !record_matches(&s->wanted, r);
 }
 
 /* ---- the indexes of all locations, without the locations ---- */
@@ -459,7 +458,7 @@ static int read_if_index(void *context, const char *file) {
     struct es_archive_search s = {0};
     if (strcmp(file, OWN_FILE) != 0 && !is_of_other_place(file))
         return 0;
-    read_file(&s, all->db, file);
+    read_file(&s, all->db, file, fmt_archive_hashes_peek);
     for (ES_EACH(fmt_archive_hashes, r, s.records))
         add_hash(&all->sizes, r->count / HASHES_PER_EVENT);
     if (es_buffer_add(&all->files, &s, sizeof s) < 0)
@@ -506,6 +505,12 @@ const struct fmt_archive_hashes *es_archive_indexes_find(const struct es_archive
                 return r;
         }
     return nullptr;
+}
+
+bool es_archive_record_matches(const struct es_buffer *set, const struct fmt_archive_hashes *r) {
+    size_t count;
+    const uint32_t *wanted = hashes_of(set, &count);
+    return set->failed || !fmt_archive_hashes_lack_all(r, wanted, count);
 }
 
 void es_archive_indexes_release(struct es_archive_indexes *all) {

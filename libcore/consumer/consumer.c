@@ -117,9 +117,9 @@ int es_consumer_check_store(struct es_consumer *c) {
 }
 
 unsigned es_consumer_archive_flag(const struct es_consumer *c) {
-    if (c->sub && !es_consumer_seeks(c))
-        return es_sub_archive_flag(c->sub);
-    return es_consumer_seek_flags(c) & ESDB_NO_ARCHIVE ? 0 : ESDB_WITH_ARCHIVES;
+    if (es_consumer_seek_flags(c) & ESDB_NO_ARCHIVE)
+        return 0;
+    return c->sub && !es_consumer_seeks(c) ? es_sub_archive_flag(c->sub) : ESDB_WITH_ARCHIVES;
 }
 
 /* The cursor may serve several checkpoints, so earlier removals are left to es_consumer_check_removals(). */

@@ -48,7 +48,8 @@ static int check_subscription(const struct es_reader_visit *v, esdb_subscription
                                            .selection = esdb_selector_query(selector),
                                            .start = was_moved_back ? 0 : info->start,
                                            .position = info->position,
-                                           .is_running = info->held};
+                                           .is_running = info->held,
+                                           .reads_archives = s->record.reads_archives};
     rc = v->check(v->context, &reader, err);
     esdb_selector_close(selector);
     return rc;
@@ -76,7 +77,8 @@ int es_visit_link(const struct es_reader_visit *v, struct esdb_text name, struct
                                            .selection = esdb_selector_query(l->selector),
                                            .start = l->record.start,
                                            .position = l->checkpoint.position,
-                                           .is_running = es_link_state(l) == ESDB_LINK_RUNNING};
+                                           .is_running = es_link_state(l) == ESDB_LINK_RUNNING,
+                                           .reads_archives = l->checkpoint.reads_archives};
     rc = v->check(v->context, &reader, err);
     esdb_link_close(l);
     return rc < 0 ? rc : 0;

@@ -20,6 +20,7 @@ struct es_named_reader {
     const struct esdb_query *selection;
     uint64_t start, position; /* it has passed the positions from start to before position */
     bool is_running;          /* then it may be anywhere after that */
+    bool reads_archives;
 };
 
 struct es_reader_visit {

@@ -2,6 +2,7 @@
 #include "libcore/archive/archive.h"
 #include "libcore/archive/cursor/archive_read.h"
 #include "libcore/ops/reader_checks.h"
+#include "libcore/ops/scanning.h"
 #include "libcore/query/cursor_archives.h"
 #include "libcore/store/archive_deletions.h"
 #include "libcore/store/store.h"
@@ -24,6 +25,21 @@ static const struct es_archive_reader archive_reader = {
     .check_deleted = es_archive_check_deleted,
     .check_deleted_since = es_archive_deletions_check_since,
 };
+
+static int merge_with_threads(esdb_archive *a, const struct esdb_query *q, esdb_cursor *log, esdb_archive_cursor **out,
+                              struct esdb_error *err) {
+    const int rc = esdb_archive_cursor_merge(a, q, log, out, err);
+    if (rc == 0 && q->limit == UINT64_MAX)
+        es_archive_cursor_use_threads(*out, 0, ES_SCAN_EVENTS, nullptr);
+    return rc;
+}
+
+void es_use_threads_for_all_archives(esdb *db) {
+    static struct es_archive_reader with_threads;
+    with_threads = archive_reader;
+    with_threads.merge = merge_with_threads;
+    db->archive_access.reader = &with_threads;
+}
 
 int esdb_open(const char *path, unsigned flags, esdb **out, struct esdb_error *err) {
     const int rc = es_open(path, flags, out, err);

@@ -31,6 +31,9 @@ void es_archive_cursor_use_threads(esdb_archive_cursor *c, unsigned threads, enu
 void es_cursor_use_threads_for_archives(esdb_cursor *c, unsigned threads, enum es_scan_purpose purpose,
                                         const void *subject);
 
+/* For a tool that follows: every cursor of the handle that has no limit reads archives with threads, whenever it opens any. */
+void es_use_threads_for_all_archives(esdb *db);
+
 /* Returns what was prepared for the event that the cursor has just returned, valid as long as that. len 0: nothing. */
 struct esdb_text es_cursor_prepared(const esdb_cursor *c, const struct esdb_event *e);
 

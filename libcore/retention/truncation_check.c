@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "libcore/link/readers.h"
+#include "libcore/query/hidden.h"
 #include "libcore/query/one_event.h"
 #include "libcore/retention/only_copies.h"
 #include "libcore/store/range_check.h"
@@ -21,6 +22,7 @@ struct question {
     uint64_t first, before; /* the versions that are to be hidden */
     struct esdb_consent consent;
     struct findings *found;
+    uint64_t first_archived; /* from this version up to `first`, it also hides what retention has archived */
 };
 
 /* ---- subscriptions and links ---- */
@@ -60,13 +62,17 @@ static int find_unread(const struct question *q, const struct es_named_reader *r
     unread.from_position = reader->position;
     unread.from_version = q->first;
     unread.to_version = q->before - 1;
+    if (reader->reads_archives)
+        unread.flags = (unread.flags & ~ES_WITH_HIDDEN) | ESDB_WITH_ARCHIVES;
     return es_first_selected(q->db, &unread, q->stream, &position, err);
 }
 
 static int ask_reader(const void *context, const struct es_named_reader *reader, struct esdb_error *err) {
-    const struct question *q = context;
+    struct question own = *(const struct question *)context, *q = &own;
     const bool is_subscription = reader->kind == ES_READER_SUBSCRIPTION;
-    if (!is_subscription && (reader->is_running || reader->kind != ES_READER_LINK))
+    if (reader->reads_archives)
+        own.first = own.first_archived;
+    if (q->first >= q->before || (!is_subscription && (reader->is_running || reader->kind != ES_READER_LINK)))
         return 0;
 
     struct question unhandled = *q;
@@ -146,7 +152,7 @@ static int refuse_in_doubt(const struct question *q, const char *who, const char
 static int ask_everybody(struct question *q, const struct es_stream_tombstones *t, struct esdb_error *err) {
     const struct es_reader_visit visit = {q->db, q->stream, ask_reader, q};
     struct esdb_error why = {0};
-    if (!q->consent.ignore_subscriptions && q->first < q->before && es_check_readers(&visit, &why) < 0)
+    if (!q->consent.ignore_subscriptions && q->first_archived < q->before && es_check_readers(&visit, &why) < 0)
         return refuse_in_doubt(q, "a subscription or link", "--ignore-subscriptions", &why, err);
     if (!q->consent.without_snapshot && ask_states(q, t, &why) < 0)
         return refuse_in_doubt(q, "a saved state", "--no-require-snapshot", &why, err);
@@ -160,7 +166,13 @@ int es_truncation_check(esdb *db, struct esdb_text stream, uint64_t before, cons
     int rc = es_tombstones_of(db, stream, UINT64_MAX, &t, err);
     if (rc != 0)
         return rc;
-    struct question q = {db, stream, t.first_version, before, consent ? *consent : (struct esdb_consent){0}, &found};
+    struct question q = {db,
+                         stream,
+                         t.first_version,
+                         before,
+                         consent ? *consent : (struct esdb_consent){0},
+                         &found,
+                         MIN(t.first_version, MAX(t.archived_from, t.deleted_before))};
     struct es_audience nobody = {0}, *user = es_audience_swap(&nobody); /* the user has not asked for these reads */
     rc = ask_everybody(&q, &t, err);
     es_audience_swap(user);

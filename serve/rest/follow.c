@@ -192,7 +192,6 @@ static void send_events(struct http_request *r) {
     struct esdb_event e;
     int rc = 0;
 
-    q->flags |= ES_STOPS_BEFORE_DOUBT;
     if (!r->cursor && !sv_open_cursor(r, q, &f->at, 0))
         return;
     while (!r->stopping && r->out.len < HTTP_PART_SIZE && (rc = esdb_cursor_next(r->cursor, &e, &err)) == 0 &&
@@ -266,6 +265,7 @@ static void start_sending(struct http_request *r) {
 
     if (!f->resumes)
         sv_warn_of_unix_times(r);
+    f->query.q.flags |= ES_STOPS_BEFORE_DOUBT;
     if (!sv_open_cursor(r, &f->query.q, from, 0))
         return;
     if (f->is_sse) {

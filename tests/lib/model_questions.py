@@ -150,7 +150,7 @@ class Version:
         # The store knows the versions that have left a trace, or were hidden then. When a later one was removed, it cannot answer.
         life = model.life(self.name, end)
         known = max([life.first - 1, *life.erased, *(e.version for e in model.events[:end] if e.stream == self.name and not e.lost)])
-        return Answer(f"{version}\n", then.statuses(model, 0, first_version=min(known, version) + 1))
+        return Answer(f"{version}\n", then.statuses(model, 0, with_archive=True, first_version=min(known, version) + 1))
 
 
 @dataclass(frozen=True)

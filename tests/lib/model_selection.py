@@ -108,8 +108,8 @@ class Selection:
         gone = [e for e in model.events if model.is_gone(e) and e.version >= first_version and self.has_stream(e.stream) and
                 not e.stream.startswith("$") and e.position not in there]
         shown = {e.position for e in model.shown(end)}
-        if any(e.position in shown and e.version <= last_version for e in gone):
-            return frozenset([9])
+        if missed := [e for e in gone if e.position in shown and e.version <= last_version]:
+            return frozenset([9] if any(map(self.passes, missed)) else [9, status, 0])  # a removal may record that the filters reject them
         unplaced = any(e.lost and e.position >= end or e.position in shown and model.life(e.stream).closed for e in gone)
         statuses = {status, 9} if unplaced else {status}
         named = replace(self, partition=None)

@@ -71,7 +71,7 @@ short own - -'
     { event s a b; event s b a; event s self self; event s orphan lost; event t a; } | esdb-append -q
     assert_equal "$(shape correlated r)" $'a own - b\nb own a -\nself own - -\norphan own - -\na own - -'
     assert_equal "$(spans correlated r | jq 'map(.spanId) | unique | length')" 5
-    run -9 --separate-stderr esdb-trace chain orphan --output otlp
+    run -0 --separate-stderr esdb-trace chain orphan --output otlp
     jq_true '.resourceSpans[0].scopeSpans[0].spans | length == 1' <<<"$output"
 }
 

@@ -182,7 +182,7 @@ ledger() {
 @test "a fold without snapshots is refused if its range reaches events that retention has removed" {
     local removed='account-a: retention has removed events in the selected range'
     ledger
-    refuses "$removed.*--no-snapshot" esdb-fold account-a --sum .data.n
+    refuses "$removed.*--no-warn removed-events" esdb-fold account-a --sum .data.n
     refuses "$removed" esdb-fold --all --count true
     refuses "$removed" esdb-fold account-a -t T --reduce '. + $event.data.n'
     refuses "$removed" esdb-fold account-a --sum .data.n --since @1700000010
@@ -235,7 +235,7 @@ ledger() {
 @test "a fold with a filter cannot tell whether removed events would have passed it, except by their types" {
     ledger
     esdb-append -q -t Sale -d n=7 sales
-    refuses 'may be incomplete.*--no-snapshot' esdb-fold --all --select '.data.n == 7' --sum .data.n
+    refuses 'may be incomplete.*--no-warn removed-events' esdb-fold --all --select '.data.n == 7' --sum .data.n
     answers 7 esdb-fold --all --select '.data.n == 7' --sum .data.n --no-snapshot
     answers 7 esdb-fold --all -t Sale --sum .data.n
     answers 7 esdb-fold sales -t Sale --sum .data.n

@@ -106,6 +106,23 @@ sql() {
     esdb-append --idempotent --event-id e2-1 -t Paid -d n=2 account | jq_true .existed
 }
 
+@test "a page of the index that a power loss has left empty hides no archived id" {
+    jq -nc 'range(20000) | {event_id: "m\(.)", event_type: "T"}' | esdb-append -q many
+    esdb-scavenge -q --archive --keep 1 --no-require-snapshot many
+    repeat() { for n in 0 777 12345 19998; do esdb-append --idempotent --event-id "m$n" -t T --no-data many | jq_true .existed; done; }
+    repeat
+    dd if=/dev/zero of=store/tables/archives bs=4096 seek=1 count=37 conv=notrunc status=none
+    repeat
+}
+
+@test "context comes from the archives of many streams at once" {
+    jq -nc 'range(40) as $v | range(30) | {stream_id: "c\(.)", event_type: "T", data: (if ($v + .) % 13 == 0 then "hit" else "no" end)}' |
+        esdb-append -q
+    esdb-read 'c*' --grep hit -B 1 -A 2 >before
+    esdb-scavenge -q --archive --keep 5 --no-require-snapshot 'c*'
+    esdb-read 'c*' --grep hit -B 1 -A 2 | cmp - before
+}
+
 @test "an idempotent import reads archives over HTTP and by address" {
     start_server
     [ "$(post '/streams/account?idempotent' <payments)" = 200 ]
@@ -214,6 +231,7 @@ sql() {
     seq 5 | esdb-append -q --lines -t Paid account
     esdb-scavenge -q
     [ "$(count "$bookmark" strict account)" = 5 ]
+    [ "$(sql "SELECT count(*) FROM esdb_events('store', '$bookmark') WHERE event_type = 'Other'")" = 0 ]
     mv store/archive away
     run ! count "$bookmark" ignore-removals account
     [[ $output == *"were archived"*"'no-archive'"* ]]
@@ -291,6 +309,34 @@ ALL='0 1 2 3 4 5 6 7 8 9'
     esdb-archive delete -q --before now --ignore-subscriptions account
     assert_equal "$(payments)" 3
     run -9 esdb-link run --once
+}
+
+@test "a truncation does not take archived events that a subscription or link has yet to read" {
+    esdb-sub create a account
+    esdb-sub create b account --no-archive
+    esdb-link create c account --jq .
+    run -9 esdb-stream truncate --before 4 account
+    assert_output --regexp 'needed by the subscription a, the link c;'
+    gets '0 1 2 3' --name a --limit 4
+    esdb-link run --once
+    esdb-stream truncate --before 4 account
+}
+
+@test "while archives are away, an HTTP follower gets no later event, and --no-archive lets a subscription go on" {
+    esdb-sub create a account
+    esdb-link create l account --jq .
+    start_server
+    mv store/archive away
+    expect 409 GET '/streams/account?follow&until-end&from=start'
+    jq_true '(.output // [] | length) == 0 and .next_event_id == null' body
+    run_split esdb-link info l
+    assert_equal "$status $(jq -r .name <<<"$output")" '9 l'
+    gets '7 8 9' --name a --no-archive
+}
+
+@test "a parked event is shown although it is archived" {
+    run esdb-tail account --name p --once --exec --retries 0 -- sh -c '[ "$ESDB_POSITION" != 1 ]'
+    esdb-sub parked show p 1 | jq_true '.event.event_id == "e1"'
 }
 
 @test "a seek goes back into archives, and says whether they are read from then on" {

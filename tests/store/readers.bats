@@ -19,7 +19,7 @@ load ../lib/load
         status=0
         wait $reader || status=$?
         assert_equal "$direction: $status" "$direction: 9"
-        assert_regex "$(cat err)" 'a: retention removed version [0-9]+ while the stream was being read'
+        assert_regex "$(cat err)" 'a: retention removed events up to version [0-9]+ before they were read'
     done
 }
 

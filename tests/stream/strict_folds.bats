@@ -32,7 +32,7 @@ folds() {
     folds 9 --name total a --sum .data.n
     run -0 esdb-sub list
     refute_output --partial total
-    folds 9 a -t Other --count true --exit-status
+    folds 9 a --grep other --count true --exit-status
 }
 
 @test "a refused fold saves no snapshot" {
