@@ -75,7 +75,7 @@ static int refuse_name(const char *encoding, struct esdb_error *err) {
 }
 
 static int start_helper(struct es_iconv *h, const char *encoding, struct esdb_error *err) {
-    struct es_iconv_ready ready;
+    struct es_iconv_ready ready = {};
     char path[PATH_MAX], whose[sizeof h->start.encoding + 20];
 
     if (!*encoding || strlen(encoding) >= sizeof h->start.encoding) /* to iconv, "" is the encoding of the locale */

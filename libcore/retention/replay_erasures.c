@@ -210,7 +210,7 @@ static int take(struct taking *t, const struct esdb_event *e) {
 
 static int take_all(struct taking *t) {
     const struct esdb_settings *from = &t->from->settings.user, *to = &t->to->settings.user;
-    struct esdb_event e;
+    struct esdb_event e = {};
     struct es_horizon visible;
     struct es_recorded_keeper keeper;
     esdb_cursor *c;
