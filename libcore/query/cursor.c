@@ -253,7 +253,8 @@ static int check_removals(struct esdb_cursor *c, uint64_t from, uint64_t end, bo
 /* Before the first event: what was removed since the bookmark was made. */
 static int check_since_bookmark(struct esdb_cursor *c, struct esdb_error *err) {
     struct es_cursor_removals *r = &c->removals;
-    int rc = check_removals(c, r->checked, r->examined, c->flags & ESDB_WITH_ARCHIVES ? &(bool){false} : NULL, err);
+    bool has_archived = false; /* the cursor reads those */
+    int rc = check_removals(c, r->checked, r->examined, c->flags & ESDB_WITH_ARCHIVES ? &has_archived : NULL, err);
     if (rc == 0 || rc == ESDB_EINCOMPLETE) {
         r->checked = r->examined;
         r->is_pending = false;

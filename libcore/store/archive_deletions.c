@@ -110,7 +110,8 @@ static int report_if_deleted(void *context, const struct es_removal *r, struct e
         const bool was_read = d->has_expired && (d->last_position < q->from_position || d->last_epoch_us < q->since_us);
         if (d->position >= later->since && first <= last && !was_read)
             return es_fail_stream(err, ESDB_EINCOMPLETE, r->stream,
-                                  "the archives of events up to version %" PRIu64 " were deleted before they were read",
+                                  "retention removed events up to version %" PRIu64
+                                  " before they were read, by deleting their archives",
                                   d->to);
     }
     return 0;
