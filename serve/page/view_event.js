@@ -39,10 +39,11 @@ async function trace(command, id, parameters, signal, notes) {
   }
 }
 
+const causeOf = e => stringOf(members(e.metadata).get('causation_id'));
+
 // Returns [event, depth] for the effects, each below its cause. One whose cause is not among them is put below the root.
 function effectTree(root, effects) {
   const ids = new Set(effects.map(e => e.event_id)), rows = [], placed = new Set();
-  const causeOf = e => stringOf(members(e.metadata).get('causation_id'));
   const children = Map.groupBy(effects, e => ids.has(causeOf(e)) ? causeOf(e) : root.event_id);
   function place(e, depth) {
     if (placed.has(e)) return;
@@ -68,6 +69,8 @@ async function causesAndEffects(e, signal) {
   const isArchived = await needsArchives({stream: readableStreams()}, signal), inLog = {'no-archive': isArchived || null};
   const causes = (await trace('chain', e.event_id, {...inLog, reverse: true, limit: CAUSES_MAX + 2}, signal, notes)).filter(isOther);
   const effects = (await trace('effects', e.event_id, {...inLog, all: true, limit: EFFECTS_MAX + 1}, signal, notes)).filter(isOther);
+  const firstCause = causeOf(causes.at(-1) ?? e); // a chain is whole if it begins with the id of something else, such as a command
+  if (firstCause && causes.length <= CAUSES_MAX && notes.size === 0) notes.add(`The first cause, ${firstCause}, is not in the ${isArchived ? 'log' : 'store'}.`);
   if (causes.splice(CAUSES_MAX).length > 0) notes.add(`Only the nearest ${CAUSES_MAX} causes are shown.`);
   if (effects.splice(EFFECTS_MAX).length > 0) notes.add(`Only the first ${EFFECTS_MAX} effects are shown.`);
   if (isArchived)
