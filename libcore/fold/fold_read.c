@@ -170,6 +170,8 @@ static int read_events(esdb_fold *f, esdb *db, const struct esdb_query *q, struc
         es_format_check_include_earlier(&stored->filter);
     if (f->archive.source)
         rc = add_archives(f, db, *q, stored, err);
+    else if (es_fold_cursor_reports_removals(f) && f->archive.is_wanted && !(f->flags & ESDB_FOLD_NO_ARCHIVES))
+        rc = esdb_cursor_add_archives(stored, q, NULL, err); /* the archived events of a deleted stream are no loss */
     if (rc == 0)
         rc = fold_events(f, q, stored, err);
     esdb_cursor_close(stored);

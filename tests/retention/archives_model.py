@@ -16,6 +16,7 @@ import contextlib
 import copy
 import fnmatch
 import functools
+import itertools
 import json
 import logging
 import os
@@ -105,6 +106,7 @@ class World:
         self.model = Model()
         self.saved = None  # the model at the time of the backup
         self.serial = 0
+        self.numbers = itertools.count()  # of consumers
         self.cold = 'cold-0'  # the directory for archives outside the store
         self.server = self.url = self.follower = None
         self.history = []
@@ -287,7 +289,7 @@ class World:
         self.answered[consumer.kind] += is_complete
 
     def add_consumer(self):
-        consumer = Consumer(self.random.choice(CONSUMERS), f'c{len(self.history)}', self.random.choice((*STREAMS, 'order-*', '*')),
+        consumer = Consumer(self.random.choice(CONSUMERS), f'c{next(self.numbers)}', self.random.choice((*STREAMS, 'order-*', '*')),
                             self.random.choice((None, None, *TYPES)))
         if consumer.pattern in self.model.closed:
             return

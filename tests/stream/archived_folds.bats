@@ -63,6 +63,17 @@ each_fold() {
     each_fold gives 4 12 --no-snapshot
 }
 
+@test "a projection goes on after a stream was archived ahead of it, and then deleted" {
+    add() { for _ in $(seq "$1"); do esdb-append -q -t T -d n=1 c; done; }
+    add 2
+    gives 2 --name p c --sum .data.n
+    add 3
+    esdb-scavenge -q --no-require-snapshot --ignore-subscriptions --before-version 4 --archive c
+    esdb-stream delete c >/dev/null
+    add 1
+    gives 1 --name p c --sum .data.n
+}
+
 @test "every kind of fold is refused if its archives are away, and records nothing for --seen" {
     archive a
     mv cold away
