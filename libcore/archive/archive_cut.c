@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "libcore/archive/archive.h"
+#include "libcore/archive/archive_index.h"
 #include "libcore/archive/archive_links.h"
 #include "libcore/files/compress.h"
 #include "libcore/index/tombstones.h"
@@ -105,8 +106,15 @@ static int cut_range(esdb_archive *a, struct esdb_text stream, uint64_t from, ui
     int rc = esdb_cursor_open(a->db, &q, &s.cursor, err);
     if (rc < 0)
         return rc;
+    const size_t written = a->written.len;
     rc = cut(a, stream, &s, err);
     esdb_cursor_close(s.cursor);
+    if (rc == 0 && a->written.len == written &&
+        !a->own) { /* all were erased; an empty location must not seem unmounted */
+        char key[FMT_ARCHIVE_KEY_ROOM];
+        fmt_archive_key(stream, from, before - 1, key);
+        es_archive_index_remove(a, key);
+    }
 
     reach_version(&s, before);
     if (rc == 0 && s.skipped.failed)

@@ -4,7 +4,7 @@
 A store and its twin get the same appends, deletions, erasures and restores. Only the store archives events, lets them expire, and saves
 states. After each step it is asked some questions, and these rules must hold:
 
-- An answer equals the twin's, or the question fails with status 9. Only a read without a start may leave out destroyed events.
+- An answer equals the twin's, or the question fails with status 9. Only a read without a start, or from position 0, may leave out destroyed events.
 - With all archives at hand, a question may fail only if it has a start or computes a state, and its streams have lost events.
 - Subscriptions, cursor files, links and a follower that is stopped now and then get every event that still exists, in order. Only a
   run after a kill may repeat events, and a link never does.
@@ -240,7 +240,7 @@ class World:
         return question
 
     def expected(self, question):
-        if question.kind == 'fold' or question.start:
+        if question.kind == 'fold' or question.start not in (None, ('from', 'Zq0')):  # position 0 is no start in a log
             return self.ask_tool(question, store='twin')
         whole = self.ask_tool(replace(question, kind='read', limit=None), store='twin')
         if whole.status != 0:

@@ -419,3 +419,11 @@ PYTHON
     run -9 esdb-read account --versions 1.. --count
     assert_output --partial 'events before version 2 were truncated'
 }
+
+@test "a directory that got no archive, because all its events were erased, does not hold up later erasures" {
+    new_store erased
+    for n in 1 2 3; do esdb-append -q -t T --no-data --event-id "e$n" a; done
+    esdb-scavenge -q --erase e1
+    esdb-scavenge -q --no-require-snapshot --before-version 1 --archive="$PWD/cold" a
+    esdb-scavenge -q --no-require-snapshot --erase e3 --archive="$PWD/cold"
+}
