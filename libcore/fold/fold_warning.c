@@ -243,7 +243,9 @@ static int check_deletion(void *context, const struct esdb_event *e, struct esdb
         rc = esdb_stream_version_at(search->db, stream, search->range->from_position, &last, err);
     if (rc < 0 || now.deleted_before <= then.deleted_before)
         return rc;
-    if (has_lost_beginning(search->db, stream, &then, &now) ||
+    const bool had_left_log =
+        then.truncated_before > es_stream_begin(stream, &then); /* it may have read their archives */
+    if (had_left_log || has_lost_beginning(search->db, stream, &then, &now) ||
         (last >= 0 && may_have_folded(search, stream, (uint64_t)last)))
         note_flaw(search->flaw, ES_FLAW_DELETED_STREAM, stream);
     return 0;

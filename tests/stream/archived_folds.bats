@@ -74,6 +74,15 @@ each_fold() {
     gives 1 --name p c --sum .data.n
 }
 
+@test "a projection follows the deletion of a stream that it has read from archives" {
+    for _ in 1 2 3; do esdb-append -q -t T -d n=1 c; done
+    esdb-scavenge -q --no-require-snapshot --before-version 3 --archive c
+    gives 3 --name p c --sum .data.n
+    esdb-stream delete c >/dev/null
+    run_split esdb-fold --name p c --sum .data.n
+    assert_equal "$status $output" '0 0'
+}
+
 @test "every kind of fold is refused if its archives are away, and records nothing for --seen" {
     archive a
     mv cold away
