@@ -1,7 +1,5 @@
 #include "format/archive_hashes.h"
 
-#include <sys/param.h>
-
 #include "format/bytes.h"
 #include "format/checksum.h"
 
@@ -59,26 +57,6 @@ bool fmt_archive_hashes_have_any(const struct fmt_archive_hashes *r, const uint3
     return false;
 }
 
-/* Hashes are spread evenly, so neighbours are never this many times as far apart as usual, unless a page was lost or garbled. */
-#define GAP_FACTOR 64
-
-static bool lies_between_neighbours(const struct fmt_archive_hashes *r, uint32_t hash) {
-    int64_t below = -1, above = INT64_C(1) << 32;
-    const size_t expected = (uint64_t)hash * r->count >> 32, margin = 4096 + r->count / 512; /* to touch few pages */
-    for (size_t first = expected - MIN(expected, margin), end = MIN(expected + margin, r->count); first < end;) {
-        const size_t middle = first + (end - first) / 2;
-        if (hash_at(r, middle) < hash)
-            below = hash_at(r, middle), first = middle + 1;
-        else
-            above = hash_at(r, middle), end = middle;
-    }
-    return above != hash && above - below <= (INT64_C(1) << 32) / r->count * GAP_FACTOR;
-}
-
 bool fmt_archive_hashes_lack_all(const struct fmt_archive_hashes *r, const uint32_t *wanted, size_t count) {
-    if (count >= r->count / 4096)
-        return is_whole(r) && !fmt_archive_hashes_have_any(r, wanted, count);
-    while (count > 0 && lies_between_neighbours(r, wanted[count - 1]))
-        count--;
-    return count == 0;
+    return is_whole(r) && !fmt_archive_hashes_have_any(r, wanted, count);
 }

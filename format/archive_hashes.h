@@ -33,8 +33,7 @@ bool fmt_archive_hashes_have_any(const struct fmt_archive_hashes *r, const uint3
 /* Like fmt_archive_hashes_decode(), but does not read the hashes, which may then be damaged. */
 bool fmt_archive_hashes_peek(const unsigned char *bytes, size_t len, struct fmt_archive_hashes *out);
 
-/* Returns whether such a record has none of the wanted hashes, and no damage that could hide one. For a few hashes in a large record,
- * it checks only the places where they would be. */
+/* Returns whether such a record passes its checksum, and has none of the wanted hashes. */
 bool fmt_archive_hashes_lack_all(const struct fmt_archive_hashes *r, const uint32_t *wanted, size_t count);
 
 #endif
